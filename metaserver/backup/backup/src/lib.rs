@@ -16,8 +16,8 @@
 //!
 //! Inside, `upload` and `restore` do the work. `owner` makes sure that a backup has one writer at a
 //! time, `meta` defines the row that names it, and `frame` and `pack` the format of all rows.
-//! `timeline` finds the state at a time, `damage` the ways around a damaged row, and [`objects`]
-//! stores rows as objects.
+//! `read` reads rows and repairs them from the parity. `timeline` finds the state at a time,
+//! `damage` the other ways around a damaged row, and [`objects`] stores rows as objects.
 
 mod client;
 mod credentials;
@@ -31,6 +31,7 @@ mod meta;
 pub mod objects;
 mod owner;
 mod pack;
+mod read;
 mod restore;
 mod retry;
 mod rights;
@@ -44,13 +45,13 @@ pub mod verify;
 
 pub use client::tablestore_client;
 pub use credentials::read_credential;
-pub use damage::last_good::{explain as explain_damage, last_good_ms};
 pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect, outline};
 pub use manage::{ManageError, delete_replaced, reinstate};
-pub use meta::{Activity, BlockObjects, Cluster, Gap, Horizon, Owner, Target};
+pub use meta::{Activity, BlockObjects, Clocks, Cluster, Gap, Horizon, Owner, Target};
 pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
+pub use restore::last_good::{explain as explain_damage, last_good_ms};
 pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, copy, run_restore};
 pub use retry::{Outage, Random, Retrier};
 pub use rights::RestoredBackup;
@@ -60,7 +61,7 @@ pub use store::{
 };
 pub use tablestore::TablestoreStore;
 pub use traits::{
-    ChangeLogCoverage, Chunk, Clocks, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot,
+    ChangeLogCoverage, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot,
     SnapshotRead, Source,
 };
 pub use upload::{SnapshotError, UploadConfig, UploadOutcome, release, run_upload, track_lag};

@@ -10,6 +10,8 @@ use metafs_types::{
 use crate::meta::{BlockObjects, Findings, Meta};
 use crate::retry::Outage;
 
+pub use crate::meta::Moment;
+
 /// A backup with a smaller lag, in ms, counts as synced; see [`UploadStatus::synced`].
 pub const SYNCED_MS: u64 = 5_000;
 
@@ -24,15 +26,6 @@ impl From<&crate::meta::Owner> for BackupOwner {
 pub fn percent(done: u64, total: u64) -> u8 {
     let percent = done.saturating_mul(100).checked_div(total).unwrap_or(0);
     percent.min(99) as u8
-}
-
-/// A moment in a namespace's history.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Moment {
-    /// Applied index.
-    pub index: u64,
-    /// Replicated time.
-    pub time_ms: i64,
 }
 
 /// Counters since the upload started.

@@ -9,7 +9,7 @@ use metafs_types::RestoreWindow;
 
 use crate::frame::{Commit, DamagedRow, Position, TAG_SEAL};
 use crate::meta::{BaseBackup, Chain, Meta, Run};
-use crate::restore::read;
+use crate::read;
 use crate::retry::Retrier;
 use crate::store::{Key, Store};
 

@@ -16,7 +16,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::frame::{Position, Totals};
 use crate::inspect::Backup;
-use crate::meta::{Cluster, HISTORY, Target};
+use crate::meta::{Clocks, Cluster, HISTORY, Target};
 use crate::pack::Change;
 use crate::timeline::RestorePoint;
 
@@ -59,15 +59,6 @@ pub trait Source: Send + Sync + 'static {
     /// # Errors
     /// If it cannot be replicated now. This is not fatal: the upload saves it again later.
     async fn save_upload_progress(&self, progress: UploadProgress) -> Result<(), ReplicaError>;
-}
-
-/// Two readings of the present time, in ms since the epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Clocks {
-    /// The time that a change would get now.
-    pub cluster_ms: i64,
-    /// The clock of the leader's machine.
-    pub wall_ms: i64,
 }
 
 /// The argument of [`Source::read`].

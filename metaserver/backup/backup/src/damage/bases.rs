@@ -3,7 +3,7 @@
 use futures::TryStreamExt as _;
 
 use crate::meta::Meta;
-use crate::restore::read;
+use crate::read;
 use crate::retry::Retrier;
 use crate::store::Store;
 use crate::timeline::RestorePoint;

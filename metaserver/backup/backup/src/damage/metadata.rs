@@ -9,7 +9,7 @@ use metafs_types::moment;
 use crate::frame::{DamagedRow, Position, TAG_SEAL};
 use crate::meta::{Activity, Meta, Run};
 use crate::objects::Name;
-use crate::restore::read::commit;
+use crate::read::commit;
 use crate::retry::Retrier;
 use crate::store::{Key, Store};
 use crate::timeline;

@@ -10,8 +10,7 @@ use metafs_namespace::block_backup::Eras;
 use metafs_namespace::settings::BlockPlace;
 use serde::{Deserialize, Serialize};
 
-use super::{Meta, millis};
-use crate::status::Moment;
+use super::{Meta, Moment, millis};
 
 /// How long objects outlast their blocks if no owner has stated it.
 const DEFAULT_KEEP_MS: u64 = 24 * 3_600_000;

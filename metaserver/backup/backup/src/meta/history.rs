@@ -16,6 +16,15 @@ pub const HISTORY: Feature = Feature { format: Format::V4, name: "The history of
 /// Above this number, periods are joined: each heartbeat writes the whole list.
 pub(super) const MAX_PERIODS: usize = 100;
 
+/// A moment in a namespace's history.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Moment {
+    /// Applied index.
+    pub index: u64,
+    /// Replicated time.
+    pub time_ms: i64,
+}
+
 /// An earlier base backup, with its journal until the next base backup was complete.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Period {

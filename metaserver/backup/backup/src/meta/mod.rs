@@ -18,7 +18,6 @@ use metafs_format::{Feature, Format, FormatTooLow, form};
 use metafs_namespace::features::BLOCK_BACKUP;
 use serde::{Deserialize, Serialize};
 
-use crate::damage::parity::PARITY;
 use crate::frame::{DamagedRow, Position, TAG_DATA, decode, encode};
 use crate::store::{Area, Key, Row};
 
@@ -27,8 +26,11 @@ pub use chain::{BaseBackup, Chain, Cluster, Run, Span};
 pub use findings::{Findings, FoundDamage};
 use gaps::GAPS;
 pub use gaps::Gap;
-pub use history::{BackupHistory, HISTORY, Period, Target, millis};
-pub use safeguards::{DEFAULT_REPLACED_RETENTION, SAFEGUARDS, Safeguards};
+pub use history::{BackupHistory, HISTORY, Moment, Period, Target, millis};
+pub use safeguards::{Clocks, DEFAULT_REPLACED_RETENTION, SAFEGUARDS, Safeguards};
+
+/// [`Meta::first_parity`].
+pub const PARITY: Feature = Feature { format: Format::V5, name: "The parity of a base backup" };
 
 /// What an owner uses the backup for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

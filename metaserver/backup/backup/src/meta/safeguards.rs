@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::chain::Cluster;
 use super::history::millis;
-use crate::traits::Clocks;
 
 /// [`Safeguards`].
 pub const SAFEGUARDS: Feature = Feature { format: Format::V5, name: "The safeguards of a backup" };
@@ -23,6 +22,15 @@ const MAX_DOUBTFUL: usize = 32;
 const MAX_SKEW_MS: i64 = 10_000;
 /// [`DoubtfulTimes::to_ms`] while the doubt lasts.
 const OPEN: i64 = i64::MAX;
+
+/// Two readings of the present time, in ms since the epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Clocks {
+    /// The time that a change would get now.
+    pub cluster_ms: i64,
+    /// The clock of the leader's machine.
+    pub wall_ms: i64,
+}
 
 /// The times after `from_ms` up to `to_ms`, in which the time of a cluster may have been wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

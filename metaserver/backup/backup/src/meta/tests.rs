@@ -4,7 +4,6 @@ use metafs_namespace::settings::{
 };
 
 use super::*;
-use crate::status::Moment;
 
 fn cluster(id: &str) -> Cluster {
     Cluster { id: id.into(), name: id.into() }

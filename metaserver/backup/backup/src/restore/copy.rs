@@ -6,11 +6,11 @@ use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use metafs_format::Format;
 
-use super::read;
 use crate::frame::DamagedRow;
 use crate::inspect::contents;
 use crate::meta::{Activity, Cluster, Meta};
 use crate::owner::{Claim, Ownership, read_meta};
+use crate::read;
 use crate::retry::Retrier;
 use crate::rights::Rights;
 use crate::store::Store;

@@ -10,6 +10,7 @@ use crate::frame::{DamagedRow, Position, Totals};
 use crate::meta::Chain;
 use crate::owner::read_meta;
 use crate::pack::Change;
+use crate::read;
 use crate::retry::Retrier;
 use crate::status::RestoreStatus;
 use crate::store::{Area, Key, Store};
@@ -17,7 +18,7 @@ use crate::timeline::RestorePoint;
 use crate::traits::{Chunk, Cursor, Plan, RestoreProgress, Sink};
 
 use super::failure::mismatch;
-use super::{AttemptEnd, RestoreConfig, publish_plan, read};
+use super::{AttemptEnd, RestoreConfig, publish_plan};
 
 /// Sends chunks to the sink and publishes the progress.
 struct Loader<'a> {

@@ -9,8 +9,8 @@
 
 pub mod copy;
 mod failure;
+pub(crate) mod last_good;
 mod load;
-pub(crate) mod read;
 mod target;
 
 use std::sync::Arc;
@@ -22,11 +22,11 @@ use metafs_types::RecoveryState;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
-use crate::damage::{last_good, unreadable};
 use crate::frame::DamagedRow;
 use crate::inspect::table_exists;
 use crate::meta::{Activity, Cluster, Meta, Owner};
 use crate::owner::{Availability, Claim, Ownership, OwnershipError, read_meta, wait_until_free};
+use crate::read::unreadable;
 use crate::retry::{Random, Retrier, now_ms};
 use crate::rights::Rights;
 use crate::status::{Moment, RestoreStatus};

@@ -13,9 +13,9 @@ use metafs_types::{Progress, UploadPhase};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::damage::parity::{self, PARITY, Parity};
 use crate::frame::{DamagedRow, Segment, TAG_DATA, encode};
-use crate::meta::{Backfill, BaseBackup, Gap, HISTORY, Meta, Span, millis};
+use crate::meta::{Backfill, BaseBackup, Gap, HISTORY, Meta, PARITY, Span, millis};
+use crate::read::parity::{self, Parity};
 use crate::retry::Retrier;
 use crate::status::percent;
 use crate::store::Key;

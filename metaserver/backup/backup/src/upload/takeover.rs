@@ -13,7 +13,7 @@ use crate::damage::metadata;
 use crate::frame::Commit;
 use crate::meta::{Activity, Findings, HISTORY, Meta};
 use crate::owner::{Availability, Claim, Ownership, foreign_table, wait_until_free};
-use crate::restore::read;
+use crate::read;
 use crate::retry::Retrier;
 use crate::rights::Rights;
 use crate::status::UploadStatus;

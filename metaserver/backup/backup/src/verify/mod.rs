@@ -17,13 +17,13 @@ use futures::future::BoxFuture;
 use metafs_namespace::export::{Header, Writer};
 use metafs_types::{Backup, RestoreWindow, moment};
 
-use crate::damage::{bases, metadata, parity};
+use crate::damage::{bases, metadata};
 use crate::doubtful_times;
 use crate::frame::{DamagedRow, Totals};
 use crate::inspect::{summary, table_exists};
 use crate::meta::{BaseBackup, Chain, Gap, Meta};
 use crate::owner::read_meta;
-use crate::restore::read;
+use crate::read::{self, parity};
 use crate::retry::{Retrier, now_ms};
 use crate::store::Store;
 use crate::timeline::{self, RestorePoint};

@@ -8,10 +8,10 @@ use metafs_sort::Sorter;
 
 use super::error::Stop;
 use super::merge::{Export, Journal};
-use crate::damage::parity::{self, Parity};
-use crate::damage::unreadable::read_row;
 use crate::frame::{Commit, DamagedRow, decode};
-use crate::restore::read;
+use crate::read;
+use crate::read::parity::{self, Parity};
+use crate::read::unreadable::read_row;
 use crate::retry::Retrier;
 use crate::store::{Key, Row, Store};
 use crate::timeline::RestorePoint;

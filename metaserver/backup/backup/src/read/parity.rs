@@ -5,17 +5,13 @@
 
 use bytes::Bytes;
 use futures::TryStreamExt as _;
-use metafs_format::{Feature, Format};
 
 use super::unreadable::read_row;
+use super::window;
 use crate::frame::{DamagedRow, Segment, TAG_DATA, decode};
 use crate::meta::{BaseBackup, Meta};
-use crate::restore::read;
 use crate::retry::Retrier;
 use crate::store::{Key, Row, Store};
-
-/// [`Meta::first_parity`].
-pub const PARITY: Feature = Feature { format: Format::V5, name: "The parity of a base backup" };
 
 const IN_FLIGHT: usize = 4;
 const LENGTH: usize = size_of::<u32>();
@@ -38,7 +34,7 @@ impl Parity {
         retrier: &Retrier,
         keys: Vec<Key>,
     ) -> Result<Self, DamagedRow> {
-        let mut rows = read::rows(store, retrier, keys.into_iter(), IN_FLIGHT);
+        let mut rows = window::rows(store, retrier, keys.into_iter(), IN_FLIGHT);
         while let Some(read) = rows.try_next().await? {
             self.add(&checked(read)?.1.value);
         }
