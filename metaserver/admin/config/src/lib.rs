@@ -19,7 +19,7 @@ use tracing_subscriber::EnvFilter;
 
 pub use external::ExternalConfig;
 pub use security::sections::*;
-pub use worker::{WorkerConfig, WorkerOverrides, check_worker};
+pub use worker::{WorkerConfig, WorkerOverrides};
 
 const HTTPS_PORT: u16 = 9871;
 const DATANODES_PORT: u16 = 8022;

@@ -118,12 +118,6 @@ fn is_address(text: &str) -> bool {
     !text.contains('@') && parsed.is_ok_and(|at| !at.host().is_empty() && at.port_u16() > Some(0))
 }
 
-/// Validates the text of a configuration for a worker that gets `--servers`. This reads no file.
-pub fn check_worker(text: &str) -> Result<(), ConfigError> {
-    let overrides = WorkerOverrides { servers: vec!["x:1".into()], ..Default::default() };
-    WorkerConfig::parse(&YamlFile::new("server.yaml", text), overrides).map(drop)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -105,7 +105,9 @@ mod tests {
         assert_eq!(*credentials().unwrap(), Credentials::new("id", "one"));
         std::fs::write(dir.path().join(KEY_SECRET), "two").unwrap();
         std::fs::write(dir.path().join(TOKEN), "token").unwrap();
-        assert_eq!(*credentials().unwrap(), Credentials::new("id", "two").with_token("token"));
+        let security_token = Some("token".into());
+        let temporary = Credentials { security_token, ..Credentials::new("id", "two") };
+        assert_eq!(*credentials().unwrap(), temporary);
         assert!(
             MountedCredentials::new(None)
                 .credentials()

@@ -23,13 +23,6 @@ impl Credentials {
             security_token: None,
         }
     }
-
-    /// Adds the token of a temporary key.
-    #[must_use]
-    pub fn with_token(mut self, token: impl Into<String>) -> Self {
-        self.security_token = Some(token.into());
-        self
-    }
 }
 
 impl fmt::Debug for Credentials {
@@ -76,7 +69,9 @@ mod tests {
 
     #[test]
     fn debug_output_hides_the_secret() {
-        let shown = format!("{:?}", Credentials::new("id", "hidden").with_token("tucked"));
+        let security_token = Some("tucked".into());
+        let shown =
+            format!("{:?}", Credentials { security_token, ..Credentials::new("id", "hidden") });
         assert!(shown.contains("id") && shown.contains("temporary: true"));
         assert!(!shown.contains("hidden") && !shown.contains("tucked"));
     }

@@ -121,7 +121,8 @@ mod tests {
 
     fn build_one(signature: &SignatureVersion, body: &Body) -> http::Request<Bytes> {
         let now: Timestamp = "2026-01-02T03:04:05.678Z".parse().unwrap();
-        let credentials = Credentials::new("testid", "testsecret").with_token("token");
+        let mut credentials = Credentials::new("testid", "testsecret");
+        credentials.security_token = Some("token".into());
         let key = signing_key(signature, &credentials, now);
         let template = Template {
             endpoint: "http://inst.example",

@@ -52,47 +52,23 @@ impl Client {
     ///
     /// The rules of [`Client::write_row`] for retries apply to each row.
     pub async fn batch_write(&self, rows: &[RowWrite]) -> Result<BatchWriteResult, Error> {
-        self.write_batch(rows, false).await
-    }
-
-    /// Like [`Client::batch_write`], but writes all rows or none. They must have the same table and
-    /// partition key.
-    pub async fn batch_write_atomic(&self, rows: &[RowWrite]) -> Result<BatchWriteResult, Error> {
-        self.write_batch(rows, true).await
-    }
-
-    async fn write_batch(
-        &self,
-        rows: &[RowWrite],
-        atomic: bool,
-    ) -> Result<BatchWriteResult, Error> {
         let encoded = encode(rows).map_err(|kind| Error::before(OPERATION, kind))?;
         let deadline = self.deadline();
         let mut progress = BatchProgress::new(OPERATION, rows.len());
         for attempts in 1.. {
-            let mut batch = build_request(rows, &encoded, &progress.pending());
-            batch.request.is_atomic = atomic.then_some(true);
+            let batch = build_request(rows, &encoded, &progress.pending());
             let body = match self.body(OPERATION, &batch.request) {
                 Ok(body) => body,
                 Err(error) if attempts == 1 => return Err(error),
                 Err(_) => break,
             };
             let response = self.attempt(OPERATION, &body, deadline, attempts > 1).await;
-            let mut outcomes = outcomes(&batch, response);
-            if atomic {
-                fail_together(&mut outcomes);
-            }
             let mut throttled = false;
-            // The batch is written as a whole. So it is sent again only if all rows may be
-            // repeated.
-            let all_idempotent = rows.iter().all(RowWrite::is_idempotent);
-            for (index, outcome) in outcomes {
+            for (index, outcome) in outcomes(&batch, response) {
                 match outcome {
                     Ok(written) => progress.succeed(index, written),
                     Err(kind) => {
-                        let known = rows.get(index).is_some_and(RowWrite::is_idempotent);
-                        let idempotent =
-                            self.idempotent(if atomic { all_idempotent } else { known });
+                        let idempotent = rows.get(index).is_some_and(RowWrite::is_idempotent);
                         throttled |= progress.fail(index, kind, idempotent);
                     }
                 }
@@ -208,17 +184,6 @@ fn row_error(error: Option<proto::Error>, request_id: &str) -> ServiceError {
         message: error.message.unwrap_or_default(),
         status: code.status(),
         request_id: request_id.to_owned(),
-    }
-}
-
-/// Marks all rows of an atomic batch as failed if one of them failed, as none was written.
-fn fail_together(outcomes: &mut Outcomes) {
-    let failed = outcomes.iter().find_map(|(_, outcome)| outcome.as_ref().err().cloned());
-    let Some(failed) = failed else { return };
-    for (_, outcome) in outcomes {
-        if outcome.is_ok() {
-            *outcome = Err(failed.clone());
-        }
     }
 }
 

@@ -9,8 +9,8 @@ use prost::Message;
 use tokio::time::Instant;
 use tracing::debug;
 
+use super::Client;
 use super::error::{Error, ErrorKind, LimitError};
-use super::{Client, Idempotence};
 use crate::error::Retry;
 use crate::limits;
 use crate::observer::{Attempt, AttemptResult};
@@ -46,17 +46,7 @@ impl AttemptCounter {
 impl Client {
     /// The latest time at which a request that starts now must end.
     pub(super) fn deadline(&self) -> Instant {
-        let latest = Instant::now() + self.inner.config.retry.total;
-        self.options.deadline.map_or(latest, |deadline| deadline.min(latest))
-    }
-
-    /// Whether a request may be repeated: the caller's rule, or else what is known about it.
-    pub(super) fn idempotent(&self, known: bool) -> bool {
-        match self.options.idempotence {
-            Idempotence::Auto => known,
-            Idempotence::Yes => true,
-            Idempotence::No => false,
-        }
+        Instant::now() + self.inner.config.retry.total
     }
 
     /// Encodes the body of a request.
@@ -78,7 +68,6 @@ impl Client {
         idempotent: bool,
         read: impl Fn(R) -> Result<T, ErrorKind>,
     ) -> Result<T, Error> {
-        let idempotent = self.idempotent(idempotent);
         let body = self.body(operation, message)?;
         let deadline = self.deadline();
         let mut counter = AttemptCounter::default();

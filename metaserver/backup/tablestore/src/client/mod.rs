@@ -17,8 +17,6 @@ mod write;
 
 use std::sync::Arc;
 
-use tokio::time::Instant;
-
 pub use batch_packer::BatchPacker;
 pub use batch_write::BatchWriteResult;
 pub use config::{Clock, Config, ConfigError, SystemClock};
@@ -34,25 +32,6 @@ pub use write::{ConsumedUnits, Returning, RowWrite, WriteResult};
 
 use crate::transport::{HttpTransport, Transport};
 
-/// Whether a request may be sent again if the result of the previous attempt is unknown.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Idempotence {
-    /// Only if this is known to be harmless. It is for reads, and for writes without conditions,
-    /// increments and auto-increment keys.
-    #[default]
-    Auto,
-    /// Always: the caller knows that it is harmless.
-    Yes,
-    /// Never.
-    No,
-}
-
-#[derive(Clone, Copy, Debug, Default)]
-struct Options {
-    idempotence: Idempotence,
-    deadline: Option<Instant>,
-}
-
 struct Inner {
     config: Config,
     transport: Arc<dyn Transport>,
@@ -62,7 +41,6 @@ struct Inner {
 #[derive(Clone)]
 pub struct Client {
     inner: Arc<Inner>,
-    options: Options,
 }
 
 impl std::fmt::Debug for Client {
@@ -84,21 +62,6 @@ impl Client {
         transport: Arc<dyn Transport>,
     ) -> Result<Self, ConfigError> {
         let config = config.checked()?;
-        Ok(Self { inner: Arc::new(Inner { config, transport }), options: Options::default() })
-    }
-
-    /// Returns the same client with another rule for repeated requests.
-    #[must_use]
-    pub fn with_idempotence(&self, idempotence: Idempotence) -> Self {
-        let options = Options { idempotence, ..self.options };
-        Self { inner: self.inner.clone(), options }
-    }
-
-    /// Returns the same client with a deadline for all its requests. [`crate::RetryPolicy::total`]
-    /// still limits each of them.
-    #[must_use]
-    pub fn with_deadline(&self, deadline: Instant) -> Self {
-        let options = Options { deadline: Some(deadline), ..self.options };
-        Self { inner: self.inner.clone(), options }
+        Ok(Self { inner: Arc::new(Inner { config, transport }) })
     }
 }

@@ -49,11 +49,6 @@ impl RangeRead {
         }
     }
 
-    /// All rows from `start` down to `end`, which is excluded.
-    pub fn backward(table: impl Into<Text>, start: PrimaryKey, end: PrimaryKey) -> Self {
-        Self { direction: Direction::Backward, ..Self::forward(table, start, end) }
-    }
-
     /// Sets what to read of each row.
     #[must_use]
     pub fn options(mut self, options: ReadOptions) -> Self {
@@ -163,11 +158,6 @@ impl Client {
     /// Reads a range.
     pub fn get_range(&self, read: RangeRead) -> RangePages {
         RangePages { client: self.clone(), read, token: None, done: false }
-    }
-
-    /// Reads the first page of a range.
-    pub async fn get_range_page(&self, read: &RangeRead) -> Result<RangePage, Error> {
-        self.read_page(read, None).await
     }
 
     async fn read_page(&self, read: &RangeRead, token: Option<Bytes>) -> Result<RangePage, Error> {

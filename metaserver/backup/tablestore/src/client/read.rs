@@ -141,30 +141,10 @@ impl Client {
         key: &PrimaryKey,
         options: &ReadOptions,
     ) -> Result<GetResult, Error> {
-        self.read_row(&table.into(), key, options, None).await
-    }
-
-    /// Continues to read a row where an earlier read [ended](GetResult::next_token).
-    pub async fn get_row_from(
-        &self,
-        table: impl Into<Text>,
-        key: &PrimaryKey,
-        options: &ReadOptions,
-        token: Bytes,
-    ) -> Result<GetResult, Error> {
-        self.read_row(&table.into(), key, options, Some(token)).await
-    }
-
-    async fn read_row(
-        &self,
-        table: &Text,
-        key: &PrimaryKey,
-        options: &ReadOptions,
-        token: Option<Bytes>,
-    ) -> Result<GetResult, Error> {
+        let table = table.into();
         let operation = Operation::GetRow;
         let before = |kind| Error::before(operation, kind);
-        validate::name(table).map_err(before)?;
+        validate::name(&table).map_err(before)?;
         validate::primary_key(key, false).map_err(before)?;
         options.check().map_err(before)?;
         let (time_range, max_versions) = options.versions.messages();
@@ -178,7 +158,7 @@ impl Client {
             filter: options.filter.as_ref().map(Filter::encode),
             start_column,
             end_column,
-            token,
+            token: None,
             transaction_id: None,
         };
         let read =

@@ -71,21 +71,6 @@ impl TableSpec {
         self
     }
 
-    /// Sets how far a version may differ from the time of the write, in seconds.
-    #[must_use]
-    pub fn max_version_deviation(mut self, seconds: i64) -> Self {
-        let options = self.request.table_options.get_or_insert_default();
-        options.deviation_cell_version_in_sec = Some(seconds);
-        self
-    }
-
-    /// Sets whether the table supports local transactions.
-    #[must_use]
-    pub fn local_transactions(mut self, enabled: bool) -> Self {
-        self.request.enable_local_txn = Some(enabled);
-        self
-    }
-
     /// Reserves capacity units, which cost money even if they are not used.
     #[must_use]
     pub fn reserve(mut self, read: i32, write: i32) -> Self {

@@ -157,7 +157,7 @@ impl Client {
     /// Writes one row.
     ///
     /// If the result of an attempt is unknown, the write is repeated only if it [is
-    /// idempotent](RowWrite::is_idempotent). [`Client::with_idempotence`] changes this rule.
+    /// idempotent](RowWrite::is_idempotent).
     pub async fn write_row(&self, write: &RowWrite) -> Result<WriteResult, Error> {
         let operation = write.operation();
         write.check().map_err(|kind| Error::before(operation, kind))?;

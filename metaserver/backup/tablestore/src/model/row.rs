@@ -88,19 +88,6 @@ impl Row {
         self
     }
 
-    /// Adds an attribute with this version.
-    #[must_use]
-    pub fn with_version(
-        mut self,
-        name: impl Into<Text>,
-        value: impl Into<Value>,
-        timestamp: i64,
-    ) -> Self {
-        let timestamp = Some(timestamp);
-        self.columns.push(Column { name: name.into(), value: value.into(), timestamp });
-        self
-    }
-
     /// Finds the newest version of an attribute.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&Value> {
@@ -161,11 +148,6 @@ impl ColumnChange {
     /// Deletes all versions.
     pub fn delete_all(name: impl Into<Text>) -> Self {
         Self { name: name.into(), change: Change::DeleteAll }
-    }
-
-    /// Deletes one version.
-    pub fn delete_one(name: impl Into<Text>, timestamp: i64) -> Self {
-        Self { name: name.into(), change: Change::DeleteOne { timestamp } }
     }
 
     /// Adds to an integer.

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 /// UTF-8 text in a shared buffer. Clones are cheap.
 ///
-/// A text from a response keeps the whole response in memory. [`Text::detached`] copies it.
+/// A text from a response keeps the whole response in memory.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Text(Bytes);
 
@@ -52,12 +52,6 @@ impl Text {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
-    }
-
-    /// Copies the text into a buffer of its own.
-    #[must_use]
-    pub fn detached(&self) -> Self {
-        Self(Bytes::copy_from_slice(&self.0))
     }
 }
 

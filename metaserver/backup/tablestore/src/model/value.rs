@@ -158,18 +158,6 @@ impl Value {
     pub fn as_binary(&self) -> Option<&Bytes> {
         if let Self::Binary(value) = self { Some(value) } else { None }
     }
-
-    /// The double, if it is one.
-    #[must_use]
-    pub fn as_double(&self) -> Option<f64> {
-        if let Self::Double(value) = self { Some(*value) } else { None }
-    }
-
-    /// The boolean, if it is one.
-    #[must_use]
-    pub fn as_boolean(&self) -> Option<bool> {
-        if let Self::Boolean(value) = self { Some(*value) } else { None }
-    }
 }
 
 impl Ord for Value {

@@ -50,7 +50,7 @@ fn an_update_as_the_python_sdk_writes_it() {
         primary_key: key(),
         columns: vec![
             ColumnChange::put("c1", "v"),
-            ColumnChange::delete_one("c2", 1002),
+            ColumnChange { name: "c2".into(), change: Change::DeleteOne { timestamp: 1002 } },
             ColumnChange::delete_all("c3"),
             ColumnChange::increment("c4", 5),
         ],
@@ -70,7 +70,8 @@ fn a_missing_row_is_an_empty_body() {
 
 #[test]
 fn a_row_without_a_key_is_decoded() {
-    let row = Row::new(PrimaryKey::new()).with_version("a", 1, 5);
+    let columns = vec![Column { name: "a".into(), value: 1.into(), timestamp: Some(5) }];
+    let row = Row { primary_key: PrimaryKey::new(), columns };
     let body = encode_row(&row);
     assert_eq!(decode_row(body.clone()).unwrap(), Some(row.clone()));
     let mut without = body.to_vec();

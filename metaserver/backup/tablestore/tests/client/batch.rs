@@ -73,18 +73,6 @@ async fn a_row_is_not_sent_again_after_a_later_one_with_its_key() {
 }
 
 #[tokio::test]
-async fn an_atomic_batch_succeeds_or_fails_as_a_whole() {
-    let rows = [RowWrite::put("t", row(1)), RowWrite::put("t", row(1))];
-    let (client, script) =
-        client([response(&[&[None, BUSY]]), response(&[&[None, CONDITION_FAILED]])]);
-    let outcome = client.batch_write_atomic(&rows).await.unwrap();
-    let codes: Vec<_> = outcome.failed().map(|(_, error)| error.code()).collect();
-    assert_eq!(codes, [Some(ErrorCode::ConditionCheckFail); 2]);
-    let second: proto::BatchWriteRowRequest = script.sent()[1].read();
-    assert_eq!((second.tables[0].rows.len(), second.is_atomic), (2, Some(true)));
-}
-
-#[tokio::test]
 async fn a_batch_over_a_limit_is_not_sent() {
     let rows: Vec<_> = (0..201).map(|i| RowWrite::put("t", row(i))).collect();
     let (client, script) = client([]);

@@ -25,10 +25,8 @@ async fn table_operations_send_their_requests() {
         Step::ok(&proto::ListTableResponse { table_names: vec!["t".into()] }),
         Step::ok(&proto::DeleteTableResponse {}),
     ]);
-    let spec = TableSpec::new("t")
-        .key("k", PrimaryKeyType::Integer)
-        .auto_increment("n")
-        .local_transactions(true);
+    let mut spec = TableSpec::new("t").key("k", PrimaryKeyType::Integer).auto_increment("n");
+    spec.request.enable_local_txn = Some(true);
     client.create_table(&spec).await.unwrap();
     let options = Some(TableOptions { max_versions: Some(2), ..Default::default() });
     client.update_table("t", &TableUpdate { options, ..Default::default() }).await.unwrap();

@@ -6,8 +6,8 @@ use std::time::Duration;
 use metafs_tablestore::error::ErrorCode;
 use metafs_tablestore::model::{ColumnChange, RowExistence};
 use metafs_tablestore::{
-    AttemptResult, Credentials, CredentialsError, ErrorKind, Idempotence, Operation, ReadOptions,
-    RetryPolicy, RowWrite, proto,
+    AttemptResult, Credentials, CredentialsError, ErrorKind, Operation, ReadOptions, RetryPolicy,
+    RowWrite, proto,
 };
 use tokio::time::Instant;
 
@@ -54,18 +54,11 @@ async fn requests_with_unknown_effect_are_retried_only_if_idempotent() {
 }
 
 #[tokio::test]
-async fn the_caller_can_override_the_rule_for_retries() {
-    let write = RowWrite::put("t", row(1)).expect(RowExistence::ExpectNotExist);
-    let steps = [Step::NoResponse, Step::Error(403, "OTSConditionCheckFail")];
-    let (client, script) = client(steps);
-    let error = client.with_idempotence(Idempotence::Yes).write_row(&write).await.unwrap_err();
-    // The first attempt may have caused the failure of the second one. The error shows both.
+async fn an_error_shows_that_an_earlier_attempt_may_have_applied() {
+    let (client, script) = client([Step::NoResponse, Step::Error(403, "OTSConditionCheckFail")]);
+    let error = client.put_row("t", row(1)).await.unwrap_err();
     assert!(error.is_condition_failed() && error.earlier_unknown && error.may_have_applied());
     assert_eq!(script.left(), 0);
-
-    script.push(Step::NoResponse);
-    let never = client.with_idempotence(Idempotence::No);
-    assert!(never.get_row("t", &key(1), &ReadOptions::default()).await.is_err());
 }
 
 #[tokio::test]
@@ -103,9 +96,9 @@ async fn retries_end_after_a_number_and_after_a_time() {
 
     let mut patient = config();
     patient.attempt_timeout = Duration::from_secs(600);
+    patient.retry.total = Duration::from_millis(50);
     let (hanging, _) = client_with(patient, [Step::Hang]);
-    let soon = hanging.with_deadline(Instant::now() + Duration::from_millis(50));
-    let error = soon.put_row("t", row(1)).await.unwrap_err();
+    let error = hanging.put_row("t", row(1)).await.unwrap_err();
     assert!(matches!(error.kind, ErrorKind::Timeout));
 }
 
