@@ -428,6 +428,19 @@ impl Cluster {
         Ok(String::from_utf8(output.stdout)?)
     }
 
+    /// Runs [`Self::metactl`], which must fail with an error that contains `expected`.
+    pub async fn metactl_fails<A: AsRef<OsStr>>(
+        &self,
+        args: impl IntoIterator<Item = A>,
+        expected: &str,
+    ) -> anyhow::Result<()> {
+        let output = self.metactl(args).await?;
+        if output.status.success() || !String::from_utf8_lossy(&output.stderr).contains(expected) {
+            bail!("metactl has not failed with {expected:?}: {output:?}");
+        }
+        Ok(())
+    }
+
     /// Prints the end of each log, and keeps the temporary directory.
     pub fn show_logs(&mut self) {
         for server in &self.servers {

@@ -21,10 +21,7 @@ async fn succeeds(cluster: &Cluster, args: &str) -> anyhow::Result<Value> {
 }
 
 async fn fails(cluster: &Cluster, args: &str, expected: &str) -> anyhow::Result<()> {
-    let output = cluster.metactl(["backup"].into_iter().chain(args.split(' '))).await?;
-    let error = String::from_utf8_lossy(&output.stderr);
-    ensure!(!output.status.success() && error.contains(expected), "{args}: {error}");
-    Ok(())
+    cluster.metactl_fails(["backup"].into_iter().chain(args.split(' ')), expected).await
 }
 
 #[tokio::test]

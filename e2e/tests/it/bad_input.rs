@@ -33,7 +33,8 @@ async fn ensure_healthy(
     ensure!(pids == pids_before, "a server ended: {pids:?}, before {pids_before:?}");
     for server in cluster.servers_mut() {
         server.wait_for_admin_api(CALL_TIMEOUT).await?;
-        ensure!(!server.log_tail(usize::MAX).contains("panicked"), "{} panicked", server.name());
+        let log = std::fs::read(server.log_file())?;
+        ensure!(!String::from_utf8_lossy(&log).contains("panicked"), "{} panicked", server.name());
     }
     cluster.wait_until_converged().await?;
     Ok(())

@@ -78,7 +78,7 @@ async fn a_planned_handover_passes_over_damaged_members() {
         for (index, _) in &others[1..] {
             damage_file(cluster.server(*index)).await?;
         }
-        ensure!(cluster.metactl_ok(["checksum", "--verify"]).await.is_err());
+        cluster.metactl_fails(["checksum", "--verify"], "(damaged)").await?;
         cluster.metactl_ok(["transfer-leader"]).await?;
         let (intact, before) = &others[0];
         ensure!(cluster.leader().await? == *intact);
@@ -148,7 +148,8 @@ async fn a_damaged_store_and_a_damaged_log_get_fresh_copies() {
         cluster.server(first).admin().verify().await?;
         cluster.wait_until_replaced(first, old[first]).await?;
         let late = SetAsideRequest { node_id: old[first] };
-        ensure!(cluster.server(first).admin().set_aside(&late).await.is_err());
+        let refused = cluster.server(first).admin().set_aside(&late).await;
+        ensure!(format!("{refused:?}").contains("this server is node"), "{refused:?}");
         ensure!(cluster.server(first).metric("metafs_set_aside_bytes").await? > 20_000.0);
 
         // A verification finds this damage of the log, and the start finds the next.

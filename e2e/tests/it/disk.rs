@@ -89,7 +89,8 @@ fn the_disk_supports_what_databases_need() -> io::Result<()> {
 
     // A lock keeps other processes out.
     log.try_lock()?;
-    assert!(File::open(dir.join("log"))?.try_lock().is_err());
+    let second = File::open(dir.join("log"))?.try_lock();
+    assert!(matches!(second, Err(std::fs::TryLockError::WouldBlock)), "{second:?}");
 
     // Direct I/O and the page cache show the same content.
     let direct = OFlags::DIRECT.bits().cast_signed();

@@ -7,7 +7,7 @@ use metafs_admin_api::Role;
 use metafs_e2e::cluster::{Options, SUPERUSER, TIMEOUT, with_cluster};
 use metafs_e2e::soak::{self, Campaign};
 use metafs_e2e::wait::eventually;
-use metafs_e2e::webhdfs::Client;
+use metafs_e2e::webhdfs::{CallError, Client};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root, iproute2 and /dev/fuse"]
@@ -45,7 +45,8 @@ async fn a_leader_that_is_cut_off_answers_no_client() {
             let mut client = Client::of(cluster.server(leader).webhdfs_address(), SUPERUSER);
             client.timeout = Duration::from_secs(3);
             let result = client.attempt(method, "/file", query, b"").await;
-            ensure!(result.is_err(), "{method} {query} at the old leader: {result:?}");
+            let was_sent = !matches!(result, Err(CallError::NotSent(_)));
+            ensure!(was_sent && result.is_err(), "{method} {query} at the old leader: {result:?}");
         }
         for other in &others {
             network.heal(leader, *other).await?;

@@ -133,8 +133,9 @@ async fn metactl_raises_the_format_once_and_never_lowers_it() {
         let error = metactl_error(cluster, &["format", "raise", "--to", "3"]).await?;
         ensure!(error.contains("cannot be lowered"), "{error}");
         // metactl has answered these by itself, so ask the server too.
-        for format in [Format::V3, Format(99)] {
-            ensure!(cluster.server(0).admin().raise_format(format).await.is_err(), "{format}");
+        for (format, cause) in [(Format::V3, "cannot be lowered"), (Format(99), "not 99")] {
+            let refused = cluster.server(0).admin().raise_format(format).await;
+            ensure!(format!("{refused:?}").contains(cause), "{refused:?}");
         }
         formats::raise(cluster).await?;
         ensure!(cluster.wait_until_converged().await?.namespace == before.namespace);

@@ -93,7 +93,8 @@ async fn take_over_and_use_tokens(cluster: &Cluster) -> anyhow::Result<()> {
     }
     for name in ["early", "gone", "early-cancelled", "late-cancelled"] {
         ensure!(!tokens::is_accepted(leader, &token(name)?).await?, "{name}");
-        ensure!(log_in(leader, &token(name)?).await.is_err(), "{name}");
+        let refused = log_in(leader, &token(name)?).await;
+        ensure!(format!("{refused:?}").contains("InvalidToken"), "{name}: {refused:?}");
     }
     Ok(())
 }

@@ -73,7 +73,8 @@ async fn calls_of_the_admin_api_are_audited() {
             "not the key of this cluster",
             CALL_TIMEOUT,
         )?;
-        ensure!(stranger.clear_forced_roles().await.is_err());
+        let refused = stranger.clear_forced_roles().await;
+        ensure!(format!("{refused:?}").contains("Unauthorized"), "{refused:?}");
         eventually("the lines in the audit log", CALL_TIMEOUT, async || {
             let log = std::fs::read_to_string(server.log_file())?;
             for (allowed, user, cmd, path) in [

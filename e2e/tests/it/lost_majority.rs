@@ -33,9 +33,8 @@ async fn the_request_works_once_and_only_without_a_quorum() {
         }
         cluster.continue_from(0).await?;
         cluster.server(1).wait_for_status("be stopped", |s| s.phase == Phase::Pristine).await?;
-        ensure!(
-            cluster.server(0).admin().continue_from(&ContinueRequest { survivor }).await.is_err()
-        );
+        let refused = cluster.server(0).admin().continue_from(&ContinueRequest { survivor }).await;
+        ensure!(format!("{refused:?}").contains("this server is node"), "{refused:?}");
         write_files(&mut cluster.client(), "/new", 1).await?;
 
         // These three are a quorum of the former cluster.

@@ -25,10 +25,7 @@ async fn says(cluster: &Cluster, line: &str, expected: &str) -> anyhow::Result<(
 }
 
 async fn fails(cluster: &Cluster, line: &str, expected: &str) -> anyhow::Result<()> {
-    let output = cluster.metactl(words(line)).await?;
-    let text = String::from_utf8_lossy(&output.stderr);
-    ensure!(!output.status.success() && text.contains(expected), "{line}: {output:?}");
-    Ok(())
+    cluster.metactl_fails(words(line), expected).await
 }
 
 async fn listed(cluster: &Cluster, line: &str) -> anyhow::Result<Vec<String>> {

@@ -49,7 +49,8 @@ async fn a_power_loss_after_ignored_syncs_loses_acknowledged_writes() {
         cluster.client().create("/lost", b"acknowledged", false).await?;
         lose_power(cluster).await?;
         ensure!(cluster.client().open("/kept").await? == b"synced");
-        ensure!(cluster.client().open("/lost").await.is_err(), "the disk dropped nothing");
+        let lost = cluster.client().open("/lost").await;
+        ensure!(format!("{lost:?}").contains("FileNotFoundException"), "{lost:?}");
         Ok(())
     })
     .await;

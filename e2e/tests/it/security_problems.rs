@@ -63,7 +63,8 @@ async fn wrong_credentials_hold_a_start_back_but_do_not_stop_a_running_server() 
         let (status, reason) = server.health("/readyz").await?;
         ensure!(status == 503 && reason.contains("keytab"), "{reason}");
         for port in [ports::RPC, ports::WEBHDFS, ports::HTTPS] {
-            ensure!(TcpStream::connect(server.address(port)).await.is_err());
+            let refused = TcpStream::connect(server.address(port)).await;
+            ensure!(format!("{refused:?}").contains("ConnectionRefused"), "{refused:?}");
         }
 
         // This gives the principal a new key.

@@ -313,8 +313,7 @@ async fn a_replaced_backup_can_be_reinstated_and_deleted() {
         ensure!(list.contains(&first_id) && list.contains("replaced"), "{list}");
         let options = ["--credentials", credentials, "--table-prefix", TABLE_PREFIX];
         let reinstate = || ["backup", "reinstate"].into_iter().chain(options).chain([&*first_id]);
-        let early = second.metactl(reinstate()).await?;
-        ensure!(!early.status.success(), "the backup of a running upload was replaced");
+        second.metactl_fails(reinstate(), "owns this backup and is alive").await?;
         second.put_tablestore(3, Tablestore { mode: TablestoreMode::Disabled, ..right }).await?;
         eventually("the backup to be reinstated", TIMEOUT, async || {
             second.metactl_ok(reinstate()).await.map(Some)
@@ -336,8 +335,7 @@ async fn a_replaced_backup_can_be_reinstated_and_deleted() {
         };
         let (second_id, third_id) = (id(&second).await?, id(&third).await?);
         let delete = |id| ["backup", "delete", id].into_iter().chain(options);
-        let early = third.metactl(delete(third_id.as_str())).await?;
-        ensure!(!early.status.success(), "replaced backups were deleted with the table");
+        third.metactl_fails(delete(third_id.as_str()), "has replaced backups").await?;
         third.metactl_ok(delete(second_id.as_str())).await?;
         third.metactl_ok(delete(first_id.as_str())).await?;
         eventually("the last backup to be deleted", TIMEOUT, async || {

@@ -9,6 +9,7 @@ use metafs_e2e::tablestore::{
     INSTANCE, KEY_ID, KEY_SECRET, TablestoreEmulator, form_with_backup, restore_of, write_files,
 };
 use metafs_e2e::wait::eventually;
+use metafs_namespace::backup::READ_ONLY;
 use metafs_namespace::settings::{OnRecovered, Tablestore, TablestoreMode};
 use metafs_tablestore::proto::PrimaryKeyType;
 use metafs_tablestore::{Client, Config, Credentials, TableSpec};
@@ -129,7 +130,7 @@ async fn restore_fails(backup: &Tablestore) -> anyhow::Result<(Problem, String)>
     ensure!(status.read_only, "{status:?}");
     let problem = status.recovery.and_then(|restore| restore.problem).context("no problem")?;
     let created = cluster.client().mkdirs("/rejected").await;
-    ensure!(created.is_err(), "the cluster takes writes after a restore that failed");
+    ensure!(format!("{created:?}").contains(READ_ONLY), "{created:?}");
     Ok((problem.kind, problem.message))
 }
 

@@ -208,8 +208,7 @@ async fn an_export_can_be_imported_into_an_empty_cluster_only() {
         ensure!(after.namespace.files == 299);
         ensure!(other.client().open("/some/directory/42").await? == b"content 42");
 
-        let second_import = other.metactl([import, file.as_os_str()]).await?;
-        ensure!(!second_import.status.success(), "an import into a used namespace succeeded");
+        other.metactl_fails([import, file.as_os_str()], "The namespace has been used").await?;
         let after = other.wait_until_converged().await?;
         ensure!(after.namespace.checksum == before.namespace.checksum);
 
@@ -222,8 +221,7 @@ async fn an_export_can_be_imported_into_an_empty_cluster_only() {
         let bytes = std::fs::read(&file)?;
         std::fs::write(&truncated, &bytes[..bytes.len() / 2])?;
         let third = Cluster::formed(one_server()).await?;
-        let result = third.metactl([import, truncated.as_os_str()]).await?;
-        ensure!(!result.status.success(), "the import of a truncated file succeeded");
+        third.metactl_fails([import, truncated.as_os_str()], "the export is truncated").await?;
         Ok(())
     })
     .await;
@@ -271,8 +269,11 @@ async fn an_export_that_cannot_be_written_fails() {
         let full = std::fs::File::options().write(true).open("/dev/full")?;
         for output in [Stdio::from(broken), Stdio::from(full)] {
             let mut command = cluster.metactl_command()?;
-            command.args(["export", "-"]).stdout(output);
-            ensure!(!command.status().await?.success(), "an incomplete export succeeded");
+            command.args(["export", "-"]).stdout(output).stderr(Stdio::piped());
+            let ended = command.spawn()?.wait_with_output().await?;
+            let error = String::from_utf8_lossy(&ended.stderr);
+            let has_cause = error.contains("cannot write the export");
+            ensure!(!ended.status.success() && has_cause, "{ended:?}");
         }
         Ok(())
     })
@@ -302,8 +303,7 @@ async fn a_single_server_keeps_its_files_when_it_restarts() {
             ensure!(after.node_id == before.node_id);
             ensure!(cluster.client().open("/some/directory/3").await? == b"content 3");
         }
-        let second_init = cluster.metactl(["init", &cluster.server(0).name()]).await?;
-        ensure!(!second_init.status.success(), "the cluster was formed again");
+        cluster.metactl_fails(["init", &cluster.server(0).name()], "belongs to cluster").await?;
         Ok(())
     })
     .await;

@@ -34,7 +34,7 @@ async fn top_adds_up_both_protocols_and_all_members_that_answer() {
             text.lines().any(|line| line.starts_with("etl ") && line.ends_with("getfileinfo")),
             "{text}"
         );
-        ensure!(cluster.metactl_ok(["top", "--member", "typo"]).await.is_err());
+        cluster.metactl_fails(["top", "--member", "typo"], "there is no member").await?;
         for (flags, kills, calls) in [
             (["--member", &name], false, 2),
             (["--limit", "5"], false, 6),

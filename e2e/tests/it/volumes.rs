@@ -190,7 +190,8 @@ async fn a_damaged_state_is_never_served() {
                 }
             }
         }
-        ensure!(!cluster.server(0).log_tail(usize::MAX).contains("panicked"));
+        let log = std::fs::read(cluster.server(0).log_file())?;
+        ensure!(!String::from_utf8_lossy(&log).contains("panicked"));
         Ok(())
     })
     .await;

@@ -62,6 +62,10 @@ fn helper(cluster: &Cluster, account_token: &str, flag: &str) -> anyhow::Result<
 }
 
 /// The token that a client would take from the file.
+fn has_token_file(cluster: &Cluster) -> anyhow::Result<bool> {
+    Ok(credentials(cluster)?.join("tokens").try_exists()?)
+}
+
 fn written_token(cluster: &Cluster) -> anyhow::Result<Token> {
     let file = std::fs::read(credentials(cluster)?.join("tokens"))?;
     let tokens = Token::from_credentials_file(&file).unwrap_or_default();
@@ -93,7 +97,7 @@ async fn only_a_mapped_account_with_the_right_audience_gets_a_token() -> anyhow:
             let output = helper(cluster, &token, "--once")?.output().await?;
             let error = String::from_utf8(output.stderr)?;
             ensure!(!output.status.success() && error.contains(cause), "{cause}: {error}");
-            ensure!(written_token(cluster).is_err());
+            ensure!(!has_token_file(cluster)?);
         }
         daemon::run(&mut helper(cluster, &right, "--once")?).await?;
         use_as_ann(cluster, &written_token(cluster)?).await?;
@@ -128,7 +132,7 @@ async fn the_first_token_outlasts_a_restart_of_the_helper_and_a_failover() -> an
 
         let pid = running.id().and_then(|pid| Pid::from_raw(pid.cast_signed()));
         kill_process(pid.context("the helper has ended")?, Signal::TERM)?;
-        ensure!(running.wait().await?.success() && written_token(cluster).is_err());
+        ensure!(running.wait().await?.success() && !has_token_file(cluster)?);
         for token in &tokens {
             let error = use_as_ann(cluster, token).await.expect_err("it is cancelled");
             ensure!(error.to_string().contains("InvalidToken"), "{error}");
@@ -162,7 +166,7 @@ async fn the_settings_add_and_remove_accounts_at_once() -> anyhow::Result<()> {
         for token in &tokens {
             let error =
                 String::from_utf8(helper(cluster, token, "--once")?.output().await?.stderr)?;
-            ensure!(error.contains("has no user") && written_token(cluster).is_err(), "{error}");
+            ensure!(error.contains("has no user") && !has_token_file(cluster)?, "{error}");
         }
         Ok(())
     })

@@ -128,7 +128,8 @@ async fn three_members_have_the_same_state_and_know_the_leader() {
     let id = cluster.members[leader].node().id();
     let peer = cluster.members[leader].peer.clone();
     assert_eq!(error, ProposeError::NotLeader { leader: Some((id, peer)) });
-    assert!(cluster.members[follower].node().read().await.is_err());
+    let read = cluster.members[follower].node().read().await;
+    assert!(matches!(read, Err(ProposeError::NotLeader { .. })), "{read:?}");
     let peers = cluster.members[leader].node().status().peers;
     assert_eq!(peers.len(), 2);
     assert!(peers.values().all(|p| p.matched.is_some()));
@@ -379,7 +380,8 @@ async fn member_with_a_wrong_key_joins_only_after_the_key_is_corrected() {
     let has_rejected = |registry: &Registry| {
         let mut text = String::new();
         prometheus_client::encoding::text::encode(&mut text, registry).unwrap();
-        !text.contains("metafs_raft_handshakes_refused_total 0")
+        let (_, count) = text.split_once("\nmetafs_raft_handshakes_refused_total ").unwrap();
+        !count.starts_with('0')
     };
     tokio::time::timeout(TIMEOUT, async {
         while !has_rejected(&registry) {
