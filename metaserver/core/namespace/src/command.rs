@@ -11,21 +11,21 @@ use metafs_format::Format;
 use serde::{Deserialize, Serialize};
 
 use crate::acl::{self, AclChange};
-use crate::admission::Admission;
+use crate::backup::admission::Admission;
 use crate::backup::{BackupTotals, UploadProgress};
 use crate::block_backup::BlockBackupOp;
-use crate::block_ids::Counters;
+use crate::blocks::block_ids::Counters;
 use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::differences::SurveyStep;
 use crate::error::{ErrorKind, FsError};
-use crate::follow::Edits;
 use crate::move_in::MoveOp;
+use crate::move_in::follow::Edits;
 use crate::move_out::MoveOutOp;
-use crate::principal::check_name;
+use crate::permission::principal::check_name;
+use crate::quota::storage_type::StorageType;
 use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
 use crate::snapshots::SnapshotOp;
-use crate::storage_type::StorageType;
 use crate::tokens::TokenOp;
 use crate::undelete::{Release, Undelete};
 use crate::xattr::{self, XAttrName};
@@ -113,7 +113,7 @@ pub enum Op {
         /// Inode ids. Those that are not kept are skipped.
         files: Vec<u64>,
     },
-    /// Advances the replicated time; see [`crate::time_jumps`]. Proposed by the leader.
+    /// Advances the replicated time; see [`crate::state::time_jumps`]. Proposed by the leader.
     RecordTime {
         /// The time from which the leader has jumped to its wall clock. All leases then restart.
         jumped_from_ms: Option<i64>,
@@ -125,7 +125,7 @@ pub enum Op {
         max_rows: u32,
     },
     MoveIn(MoveOp),
-    /// Applies edits of the HDFS that the cluster follows; see [`crate::follow`].
+    /// Applies edits of the HDFS that the cluster follows; see [`crate::move_in::follow`].
     Follow(Edits),
     MoveOut(MoveOutOp),
 }
@@ -147,7 +147,7 @@ pub enum BlockOp {
     Skip(u64),
     /// Forgets [`BlockPool::gaps`], so that the blocks in them are deleted.
     DeleteOrphans,
-    /// Raises the counters and the state id to their floors; see [`crate::block_ids`].
+    /// Raises the counters and the state id to their floors; see [`crate::blocks::block_ids`].
     Jump,
     /// Continues with a namespace that is older than the DataNodes, which have reported numbers up
     /// to these. The blocks that it lacks become orphans.

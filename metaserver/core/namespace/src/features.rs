@@ -22,7 +22,7 @@ pub const SHORTER_COMMIT: Feature = Feature { format: Format::V4, name: "A short
 pub const LENGTH_AFTER_CUT: Feature =
     Feature { format: Format::V4, name: "The length during a truncation" };
 
-/// Block ids and generation stamps pass a floor from the clock; see [`crate::block_ids`].
+/// Block ids and generation stamps pass a floor from the clock; see [`crate::blocks::block_ids`].
 pub const BLOCK_FLOOR: Feature = Feature { format: Format::V4, name: "The floor of block ids" };
 
 /// Blocks that are cut back to an earlier length are recorded; see [`crate::View::is_cut_back`].
@@ -87,7 +87,7 @@ pub const KMS_KEY: Feature = Feature { format: Format::V5, name: "backup.s3.kmsK
 /// [`crate::settings::BackupSettings`].
 pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup" };
 
-/// Kept trees and the trash age by running time; see [`crate::time_jumps`].
+/// Kept trees and the trash age by running time; see [`crate::state::time_jumps`].
 pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The running time" };
 
 /// The backup contains the settings, and [`crate::Settings::inherit`] takes them from it.

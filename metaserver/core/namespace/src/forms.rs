@@ -7,7 +7,7 @@ use metafs_format::{Feature, Form, FormError, form};
 use crate::acl::AclEntry;
 use crate::backup::{RestoreState, UploadProgress};
 use crate::block_backup::{Era, Mark};
-use crate::block_ids::Jump;
+use crate::blocks::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
@@ -20,10 +20,11 @@ use crate::features::{
     TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
 };
 use crate::format_1::heads;
-use crate::hdfs_tokens::HdfsKey;
 use crate::inode::{Dentry, Inode};
 use crate::move_in::MoveIn;
+use crate::move_in::hdfs_tokens::HdfsKey;
 use crate::move_out::{MoveOut, MoveOutPhase};
+use crate::quota::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
     BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, EventSettings, ProxyUser,
@@ -31,12 +32,11 @@ use crate::settings::{
 };
 use crate::snapshots::saved::{Lost, Merge, Saved};
 use crate::snapshots::{Sharing, Snapshot, SnapshotFields, SnapshotRef};
+use crate::state::time_jumps::TimeJumps;
 use crate::state::{Lease, State};
-use crate::storage_policy::StoragePolicy;
-use crate::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 use crate::tiers::TierTotals;
-use crate::time_jumps::TimeJumps;
-use crate::token_keys::Keys;
+use crate::tiers::storage_policy::StoragePolicy;
+use crate::tokens::token_keys::Keys;
 use crate::tokens::{StoredToken, TokenOp};
 use crate::undelete::{Deletion, KeptTotals};
 

@@ -3,78 +3,69 @@
 //! Commands go in; changed rows and replies come out. Queries read the same rows. This crate does
 //! no I/O, reads no clock, and knows neither Raft nor RocksDB.
 //!
+//! # The core
+//!
 //! - [`Batch`] applies [`Command`]s to committed [`Rows`] and collects the [`Changes`]. There is no
 //!   other way to change the namespace. The store crate uses it.
-//! - [`command`] defines the commands. `ops` implements them, one file for each family.
+//! - [`command`] defines the commands. `ops` dispatches the mutations, and implements those of
+//!   plain files and directories.
 //! - [`View`] answers queries. The frontends use it.
+//! - [`inode`] defines the tree, [`path`] resolves paths in it, and [`permission`] checks them.
+//! - [`state`] has the counters of the namespace, and [`settings`] the replicated settings.
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
-//!   [`features`] what needs which format version.
-//! - [`Layout`] says where the bytes of a file are.
-//! - [`block_backup`] says which blocks have a copy in an object store.
-//! - [`tokens`] has the delegation tokens, and [`token_keys`] the keys that sign tokens.
-//! - [`undelete`] has the records of deleted trees that can be brought back.
-//! - [`snapshots`] has the snapshots of directories, and [`events`] the stream of changes.
-//! - [`move_in`] has the record of a move from HDFS, and [`move_out`] that of the way back.
-//! - [`build`] computes the rows of a tree that comes from another file system.
-//! - [`format_1`] reads what the first release stored.
+//!   [`features`] what needs which format version. [`format_1`] reads the first release's rows.
+//!
+//! # One folder for each feature
+//!
+//! In a folder, `mod.rs` defines the rows, `ops` adds the commands to [`Batch`], and `view` adds
+//! the queries to [`View`].
+//!
+//! | folder | feature |
+//! |---|---|
+//! | [`acl`], [`xattr`] | ACLs and extended attributes |
+//! | `quota` | quotas and recursive counts |
+//! | [`subtree`], [`differences`] | permissions of whole trees, and marks that save the walk |
+//! | [`tokens`] | delegation tokens, and the keys that sign tokens |
+//! | [`blocks`] | files on DataNodes |
+//! | [`block_backup`], [`tiers`] | copies of blocks in an object store, and storage policies |
+//! | [`undelete`] | deleted trees that can be brought back |
+//! | [`snapshots`] | snapshots of directories |
+//! | [`events`] | the stream of changes |
+//! | [`backup`] | the progress of the backup, and the restore |
+//! | [`export`] | export and import |
+//! | [`move_in`], [`move_out`] | the migration from HDFS, and the way back |
 
-pub mod access;
 pub mod acl;
-pub mod admission;
 pub mod backup;
 mod batch;
 pub mod block_backup;
-pub mod block_ids;
 pub mod blocks;
-pub mod build;
 pub mod caller;
-mod checksum;
 pub mod command;
 pub mod differences;
 pub mod error;
 pub mod events;
 pub mod export;
 pub mod features;
-pub mod follow;
 pub mod format_1;
 mod forms;
-pub mod hdfs_tokens;
-mod hidden_names;
 pub mod inode;
-mod journal;
-mod kept_trees;
 pub mod keys;
-mod layout;
-pub mod memory;
 pub mod move_in;
 pub mod move_out;
 mod ops;
-mod overlay;
 pub mod path;
 pub mod permission;
-pub mod principal;
+mod quota;
 pub mod reply;
-mod reserved;
-mod resolve;
-mod retry_cache;
-mod row_changes;
-mod row_map;
 pub mod rows;
 pub mod settings;
 pub mod snapshots;
 pub mod state;
-pub mod storage_policy;
-pub mod storage_type;
 pub mod subtree;
-pub mod survey;
-#[cfg(test)]
-mod test_inodes;
 pub mod tiers;
-pub mod time_jumps;
-pub mod token_keys;
 pub mod tokens;
 pub mod undelete;
-mod usage;
 mod view;
 pub mod xattr;
 
@@ -82,15 +73,28 @@ pub use batch::Batch;
 pub use caller::{CallId, Caller};
 pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};
-pub use layout::Layout;
-pub use memory::MemoryRows;
+pub use inode::layout::Layout;
 pub use metafs_format::{Feature, Format};
 pub use reply::Reply;
-pub use row_changes::{RowChange, RowChanges};
-pub use row_map::RowMap;
+pub use rows::changes::{RowChange, RowChanges};
+pub use rows::map::RowMap;
+pub use rows::memory::MemoryRows;
 pub use rows::{
     Changes, Children, Rows, read_child, read_children, read_dentry, read_inode, read_page,
     read_settings, read_state,
 };
 pub use settings::Settings;
-pub use view::{ListCheck, Page, View};
+pub use subtree::listable::ListCheck;
+pub use view::{Page, View};
+
+// Parts of features that other crates import by a short path.
+pub use backup::admission;
+pub use blocks::block_ids;
+pub use differences::survey;
+pub use move_in::{build, follow, hdfs_tokens};
+pub use permission::{access, principal};
+pub use quota::storage_type;
+pub use rows::memory;
+pub use state::time_jumps;
+pub use tiers::storage_policy;
+pub use tokens::token_keys;

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 use crate::acl::AclEntry;
 use crate::blocks::{AddedBlock, FileBlock};
 use crate::error::{ErrorKind, FsError};
+use crate::inode::layout::Layout;
 use crate::inode::{FileBody, Inode, Kind, Usage};
-use crate::layout::Layout;
+use crate::quota::storage_type::{StorageType, TypeQuotas};
 use crate::snapshots::{FileRef, SnapshotRef};
-use crate::storage_type::{StorageType, TypeQuotas};
 use crate::xattr::XAttr;
 
 /// The reply of an applied command. The retry cache stores it.

@@ -3,9 +3,11 @@
 //! `transform.rs` changes a list of entries; `storage.rs` maps the list to an inode. The text form
 //! follows `AclEntry.toStringStable` and `AclEntry.parseAclSpec` of Hadoop 3.4.
 
+mod ops;
 pub mod row;
 pub(crate) mod storage;
 mod transform;
+mod view;
 
 #[cfg(test)]
 mod tests;
@@ -14,8 +16,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::access::Access;
 use crate::error::{ErrorKind, FsError};
+use crate::permission::access::Access;
 
 pub use transform::MAX_ENTRIES;
 

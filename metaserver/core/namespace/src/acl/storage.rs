@@ -9,9 +9,9 @@
 
 use super::row::StoredAcl;
 use super::{AclChange, AclEntry, AclScope, AclType, at_path, transform};
-use crate::access::{PERMISSION_MASK, STICKY};
 use crate::error::{ErrorKind, FsError};
 use crate::inode::Inode;
+use crate::permission::access::{PERMISSION_MASK, STICKY};
 
 /// An inode's mode bits and stored entries.
 type Stored = (u16, Option<StoredAcl>);

@@ -9,8 +9,8 @@ use super::storage::{apply_change, inherit, with_permission};
 use super::transform::{merge, remove, remove_default, replace};
 use super::*;
 use crate::inode::Inode;
+use crate::inode::test_inodes;
 use crate::reply::AclStatus;
-use crate::test_inodes;
 
 fn acl(spec: &str) -> Vec<AclEntry> {
     parse_acl_spec(spec, true).unwrap()

@@ -5,9 +5,9 @@
 //! HDFS 3.4.
 
 use super::{AclEntry, AclScope, AclType};
-use crate::access::Access;
 use crate::error::{ErrorKind, FsError};
-use crate::principal::check_name;
+use crate::permission::access::Access;
+use crate::permission::principal::check_name;
 
 /// Limit of entries, for the access ACL and for the default ACL each.
 pub const MAX_ENTRIES: usize = 32;

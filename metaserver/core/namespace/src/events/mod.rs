@@ -2,6 +2,7 @@
 //! [`crate::Settings::events`] is set; see [`crate::Batch::take_events`].
 
 pub mod log;
+pub(crate) mod ops;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

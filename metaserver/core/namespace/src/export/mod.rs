@@ -11,6 +11,7 @@
 //!   tables but [`table::META`], of which they only have [`View::block_pool_rows`].
 //! - `E`: a [`Trailer`].
 
+mod ops;
 #[cfg(test)]
 mod tests;
 mod writer;

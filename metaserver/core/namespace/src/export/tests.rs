@@ -5,8 +5,8 @@ use crate::acl::{AclChange, parse_acl_spec};
 use crate::batch::Batch;
 use crate::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP, Target};
 use crate::command::{Command, CreateOptions, IfExists, Mutation, Op};
-use crate::memory::MemoryRows;
 use crate::reply::Reply;
+use crate::rows::memory::MemoryRows;
 use crate::rows::read_state;
 use crate::xattr::parse_name;
 

@@ -13,7 +13,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::admission::Admission;
+use crate::backup::admission::Admission;
 use crate::batch::Batch;
 use crate::command::{Command, Op};
 use crate::error::{ErrorKind, FsError, RowsError};

@@ -9,7 +9,7 @@ use self::Scope::{Backup, Cluster, Export};
 use super::decode::{self, Decoder};
 use crate::acl::AclEntry;
 use crate::block_backup::Era;
-use crate::block_ids::Jump;
+use crate::blocks::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
 use crate::features::{
     BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, MOVE_IN, MOVE_OUT, ROLLING_UPGRADE, SETTINGS_IN_BACKUP,
@@ -116,7 +116,7 @@ kinds! {
         /// It is not in the checksum, but in exports and in the backup: DataNodes only serve a
         /// cluster that has the identity of their blocks.
         BLOCK_POOL_KEY = b"\x00blocks", Backup(decode::singleton::<BlockPool>);
-        /// Key of the list of [`crate::block_ids::Jump`], in ascending order.
+        /// Key of the list of [`crate::blocks::block_ids::Jump`], in ascending order.
         ///
         /// It is apart from the block pool, which is read for every located block.
         JUMPS_KEY = b"\x00jumps",
@@ -131,12 +131,12 @@ kinds! {
         SAFE_MODE_KEY = b"\x00safemode", Cluster;
         /// Prefix of the keys of the marks of directories; see [`crate::differences`].
         DIFFERENCES_PREFIX = b"\x00differences", Cluster;
-        /// Key of the position of the [`crate::survey`].
+        /// Key of the position of the [`crate::differences::survey`].
         SURVEY_KEY = b"\x00survey", Cluster;
         /// Key of a row that exists if the trash is emptied by default; see
         /// [`crate::View::empties_trash`].
         TRASH_KEY = b"\x00trash", Cluster;
-        /// Key of [`crate::time_jumps::TimeJumps`].
+        /// Key of [`crate::state::time_jumps::TimeJumps`].
         TIME_JUMPS_KEY = b"\x00timejumps", Cluster;
         /// Key of the start time of a rolling upgrade, while one is in progress.
         ROLLING_UPGRADE_KEY = b"\x00rollingupgrade",
@@ -145,7 +145,7 @@ kinds! {
         MOVE_IN_KEY = b"\x00movein", Backup(decode::singleton::<MoveIn>), since MOVE_IN;
         /// Key of [`crate::move_out::MoveOut`].
         MOVE_OUT_KEY = b"\x00moveout", Backup(decode::singleton::<MoveOut>), since MOVE_OUT;
-        /// Key of the sealed [`crate::token_keys::Keys`].
+        /// Key of the sealed [`crate::tokens::token_keys::Keys`].
         SEALED_KEYS_KEY = b"\x00sealed", Cluster;
         /// Prefix of the keys of `keys::token`.
         TOKEN_PREFIX = b"\x00tokenid", Cluster;
@@ -154,7 +154,7 @@ kinds! {
         /// Prefix of the keys of `keys::token_count`.
         TOKEN_COUNT_PREFIX = b"\x00tokencount", Cluster;
         /// Key of a row that is true once the tokens of HDFS are loaded, and false if they are
-        /// given up; see [`crate::hdfs_tokens`].
+        /// given up; see [`crate::move_in::hdfs_tokens`].
         HDFS_TOKENS_KEY = b"\x00hdfstokens", Cluster;
         /// Prefix of the keys of the retry cache.
         RETRY_PREFIX = b"\x00retry", Cluster;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::*;
 use crate::acl::row::StoredAcl;
 use crate::acl::{AclEntry, AclScope, AclType};
-use crate::admission::Admission;
+use crate::backup::admission::Admission;
 use crate::blocks::{
     Block, BlockOwner, BlockPool, Blocks, FileBlock, LAST_RESERVED_BLOCK, Recovery, Target,
 };

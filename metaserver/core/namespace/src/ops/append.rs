@@ -5,17 +5,17 @@ use bytes::Bytes;
 
 use super::leases::{OpenAttempt, check_holder};
 use super::{fail, ids, verify_inline};
-use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::on_datanodes;
 use crate::command::CreateOptions;
 use crate::error::{ErrorKind, Failure};
 use crate::events::Event;
+use crate::path::resolve::{check_access, not_found, resolve_path};
 use crate::permission::Checks;
+use crate::permission::access::Access;
+use crate::quota::usage::{Delta, verify_quota, verify_total};
 use crate::reply::{FileStatus, Reply};
-use crate::resolve::{check_access, not_found, resolve_path};
 use crate::rows::Rows;
-use crate::usage::{Delta, verify_quota, verify_total};
 
 /// Where an append puts its first byte if the last block is not full.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Opened(Box::new(FileStatus { storage_policy, ..FileStatus::of(inode, "") })))
     }
 
-    pub(super) fn complete(
+    pub(crate) fn complete(
         &mut self,
         actor: &Actor<'_>,
         path: &str,

@@ -2,7 +2,6 @@
 
 use super::create::verify_replication;
 use super::{fail, ids};
-use crate::access::Access;
 use crate::acl::storage;
 use crate::batch::{Actor, Batch};
 use crate::error::{ErrorKind, Failure, RowsError};
@@ -10,11 +9,12 @@ use crate::events::Event;
 use crate::features::STORAGE_TYPES;
 use crate::inode::Inode;
 use crate::path;
+use crate::path::resolve::{check_access, not_found, resolve_path};
+use crate::permission::access::Access;
 use crate::permission::{self, Checks};
+use crate::quota::usage::{Delta, signed, verify_quota, verify_total};
 use crate::reply::Reply;
-use crate::resolve::{check_access, not_found, resolve_path};
 use crate::rows::Rows;
-use crate::usage::{Delta, signed, verify_quota, verify_total};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn set_permission(
@@ -128,7 +128,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Sets the policy of an inode, and updates the counts of the directories `above`.
-    pub(super) fn store_policy(
+    pub(crate) fn store_policy(
         &mut self,
         above: &[u64],
         inode: &Inode,

@@ -6,19 +6,19 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::{fail, ids, verify_inline};
-use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::MAX_BLOCKS;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::events::Event;
 use crate::inode::{FileBody, Inode};
 use crate::path;
+use crate::path::resolve::{ResolvedPath, check_access, expect_file, not_found, resolve_path};
+use crate::permission::access::Access;
 use crate::permission::{Checks, check_inode_access, check_sticky};
+use crate::quota::usage::{Delta, verify_quota, verify_total};
 use crate::reply::Reply;
-use crate::resolve::{ResolvedPath, check_access, expect_file, not_found, resolve_path};
 use crate::rows::Rows;
 use crate::settings::Settings;
-use crate::usage::{Delta, verify_quota, verify_total};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn concat(
@@ -79,7 +79,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Moves the contents of `parts` to the end of `inode`, and removes them from its directory.
-    pub(super) fn join_files(
+    pub(crate) fn join_files(
         &mut self,
         above: &[u64],
         inode: &Arc<Inode>,

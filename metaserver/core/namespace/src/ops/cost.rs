@@ -3,9 +3,9 @@
 use crate::batch::Batch;
 use crate::command::{Command, IfExists, Mutation, Op, RenameMode};
 use crate::inode::Inode;
-use crate::layout::Layout;
+use crate::inode::layout::Layout;
 use crate::path::is_reserved;
-use crate::resolve::lookup_path;
+use crate::path::resolve::lookup_path;
 use crate::rows::Rows;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {

@@ -3,29 +3,29 @@
 
 use bytes::Bytes;
 
-use super::events::created;
 use super::leases::{OpenAttempt, check_holder};
 use super::mkdirs::{Leaf, verify_insert, with_implicit_uwx};
 use super::{fail, ids, verify_inline};
-use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::MAX_REPLICATION;
 use crate::command::{CreateOptions, IfExists};
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::events::Event;
+use crate::events::ops::created;
+use crate::inode::layout::Layout;
 use crate::inode::{FileBody, OpenFile};
 use crate::keys;
-use crate::layout::Layout;
 use crate::path;
+use crate::path::resolve::{check_access, resolve_path};
 use crate::permission::Checks;
+use crate::permission::access::Access;
+use crate::quota::usage::{Delta, signed, verify_quota};
 use crate::reply::{FileStatus, Reply};
-use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
 use crate::undelete::DeletionCause;
-use crate::usage::{Delta, signed, verify_quota};
 
 /// Checks a replication factor (`BlockManager.verifyReplication`).
-pub(super) fn verify_replication(path: &str, replication: u16) -> Result<(), FsError> {
+pub(crate) fn verify_replication(path: &str, replication: u16) -> Result<(), FsError> {
     let reason = match replication {
         0 => "is less than the required minimum of 1".to_owned(),
         1..=MAX_REPLICATION => return Ok(()),
@@ -39,7 +39,7 @@ pub(super) fn verify_replication(path: &str, replication: u16) -> Result<(), FsE
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Creates a file. With a `holder` it stays open for writing.
-    pub(super) fn create(
+    pub(crate) fn create(
         &mut self,
         actor: &Actor<'_>,
         path: &str,

@@ -3,14 +3,14 @@
 //! Deleting a tree removes one directory entry. The reap queue removes the rows later.
 
 use super::fail;
-use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::error::{ErrorKind, Failure};
 use crate::events::Event;
 use crate::path;
+use crate::path::resolve::{check_access, resolve_path};
 use crate::permission::Checks;
+use crate::permission::access::Access;
 use crate::reply::Reply;
-use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
 use crate::undelete::DeletionCause;
 

@@ -6,7 +6,6 @@
 
 use std::sync::Arc;
 
-use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::RECOVERY_HOLDER;
 use crate::command::MAX_HOLDER;
@@ -15,9 +14,10 @@ use crate::events::Event;
 use crate::inode::{Inode, OpenFile, ROOT};
 use crate::keys;
 use crate::path::MAX_PATH_DEPTH;
+use crate::path::resolve::{check_access, resolve_path};
 use crate::permission::Checks;
+use crate::permission::access::Access;
 use crate::reply::Reply;
-use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
 use crate::state::Lease;
 
@@ -25,14 +25,14 @@ use super::fail;
 
 /// The operation that opens a file (`RecoverLeaseOp`).
 #[derive(Clone, Copy, Debug)]
-pub(super) enum OpenAttempt {
+pub(crate) enum OpenAttempt {
     Create,
     Append,
     Truncate,
 }
 
 /// Checks the name of a lease holder, which becomes a part of keys.
-pub(super) fn check_holder(holder: &str) -> Result<(), FsError> {
+pub(crate) fn check_holder(holder: &str) -> Result<(), FsError> {
     if (1..=MAX_HOLDER).contains(&holder.len()) && !holder.contains('\0') {
         return Ok(());
     }
@@ -73,7 +73,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Adds a closed file to the holder's lease, and renews the lease.
-    pub(super) fn open_lease(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
+    pub(crate) fn open_lease(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
         let old = self.lease(holder)?;
         let new = Lease {
             last_renewed_ms: self.now(),
@@ -87,7 +87,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Removes an open file from the holder's lease. Does not change the inode.
-    pub(super) fn close_lease(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
+    pub(crate) fn close_lease(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
         self.overlay.set_known_raw(&keys::lease_file(holder, id), Some(keys::PRESENT), None);
         self.state.open_files = self.state.open_files.saturating_sub(1);
         let Some(old) = self.lease(holder)? else {
@@ -100,7 +100,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Closes an open file, and sets its modification time (`toCompleteFile`).
     ///
     /// The caller has committed the last block, or else it ends as in [`Batch::end_last_block`].
-    pub(super) fn close_file(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
+    pub(crate) fn close_file(&mut self, holder: &str, id: u64) -> Result<(), RowsError> {
         let now = self.now();
         self.close_lease(holder, id)?;
         self.end_last_block(id)?;
@@ -115,7 +115,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Opens a closed file for the holder.
-    pub(super) fn open_file(
+    pub(crate) fn open_file(
         &mut self,
         holder: &str,
         id: u64,
@@ -130,7 +130,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Checks whether `client` may open a file: it must be closed, or its lease older than the soft
     /// limit. In the latter case the caller closes the file for the returned holder first.
     /// If that holder was writing a block, this starts its recovery, and the client must retry.
-    pub(super) fn check_open(
+    pub(crate) fn check_open(
         &mut self,
         attempt: OpenAttempt,
         path: &str,
@@ -168,7 +168,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Takes a file from its writer. Returns false if it stays open for the recovery of a block.
-    pub(super) fn release_file(&mut self, holder: &str, id: u64) -> Result<bool, RowsError> {
+    pub(crate) fn release_file(&mut self, holder: &str, id: u64) -> Result<bool, RowsError> {
         let is_recovering = self.recover_last_block(holder, id)?;
         if !is_recovering {
             self.close_file(holder, id)?;
@@ -181,7 +181,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Returns the directories above the file, from the root on.
     ///
     /// Like HDFS, it finds the file by its id, so the file may have been renamed.
-    pub(super) fn check_lease(
+    pub(crate) fn check_lease(
         &mut self,
         path: &str,
         id: u64,
@@ -218,7 +218,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ///
     /// Returns `None` if the inode was deleted, or is so deep in the tree that no path leads to it.
     /// Renames can create such trees.
-    pub(super) fn find_ancestors(&mut self, id: u64) -> Result<Option<Vec<Arc<Inode>>>, RowsError> {
+    pub(crate) fn find_ancestors(&mut self, id: u64) -> Result<Option<Vec<Arc<Inode>>>, RowsError> {
         let mut ancestors = Vec::new();
         let Some(mut inode) = self.overlay.inode(id)? else {
             return Ok(None);

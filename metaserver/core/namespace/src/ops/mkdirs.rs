@@ -4,31 +4,31 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use super::events::created;
 use super::{fail, verify_entry};
-use crate::access::Access;
 use crate::acl::storage;
 use crate::batch::{Actor, Batch};
 use crate::differences::Differences;
 use crate::error::{ErrorKind, Failure, FsError};
+use crate::events::ops::created;
+use crate::inode::layout::Layout;
 use crate::inode::{Body, DirectoryBody, FileBody, Inode, Usage};
-use crate::layout::Layout;
 use crate::path;
+use crate::path::resolve::{ResolvedPath, check_access, resolve_path};
 use crate::permission::Checks;
+use crate::permission::access::Access;
+use crate::quota::usage::{Delta, verify_quota};
 use crate::reply::Reply;
-use crate::resolve::{ResolvedPath, check_access, resolve_path};
 use crate::rows::Rows;
 use crate::settings::Settings;
-use crate::usage::{Delta, verify_quota};
 
 /// Limit of the inherited ACLs that one request writes, bytes. A file's content has the same.
 const MAX_INHERITED: usize = 1 << 20;
 
 /// Mode bits after the client's umask, and those before it if the client sends them.
-pub(super) type Mode = (u16, Option<u16>);
+pub(crate) type Mode = (u16, Option<u16>);
 
 /// The new inode at the end of a path.
-pub(super) enum Leaf {
+pub(crate) enum Leaf {
     Directory,
     File(FileBody),
 }
@@ -52,7 +52,7 @@ pub(super) fn with_implicit_uwx((permission, unmasked): Mode) -> Mode {
 }
 
 /// Checks names, directory sizes and quotas for the missing part of a path.
-pub(super) fn verify_insert(
+pub(crate) fn verify_insert(
     settings: &Settings,
     resolved: &ResolvedPath<'_>,
     leaf: &Leaf,
@@ -117,7 +117,7 @@ fn verify_inherited(resolved: &ResolvedPath<'_>, missing: usize) -> Result<(), F
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
-    pub(super) fn mkdirs(
+    pub(crate) fn mkdirs(
         &mut self,
         actor: &Actor<'_>,
         path: &str,
@@ -151,7 +151,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Creates the missing part of a path: directories with the mode `parents`, then the leaf. The
     /// caller has checked everything.
-    pub(super) fn insert(
+    pub(crate) fn insert(
         &mut self,
         actor: &Actor<'_>,
         resolved: ResolvedPath<'_>,

@@ -1,45 +1,23 @@
 //! Implements the operations. Each one first checks everything, in HDFS's order, and then changes
 //! the batch's overlay.
 //!
-//! Each file contains a family of operations. This one dispatches mutations, and contains the
-//! changes that several operations share.
+//! Each file contains a family of operations. Those of a feature are in `ops` of its own folder.
+//! This file dispatches mutations, and contains the changes that several operations share.
 
-mod acls;
-mod adopt;
 mod append;
 mod attributes;
-mod backed_up_settings;
-mod block_backup;
-mod block_pool;
-mod blocks;
 mod concat;
 mod cost;
-mod create;
+pub(crate) mod create;
 mod delete;
-mod differences;
-mod events;
-mod follow;
-mod import;
-mod keep;
-mod leases;
-mod mkdirs;
-mod move_in;
-mod move_out;
-mod quota;
-mod reap;
-mod recovery;
+pub(crate) mod leases;
+pub(crate) mod mkdirs;
+pub(crate) mod reap;
 mod rename;
 mod reserved;
-mod restore;
 mod roles;
 mod safe_mode;
-mod snapshots;
-mod subtree_checks;
-mod tiers;
-mod tokens;
 mod truncate;
-mod undelete;
-mod xattrs;
 
 use std::sync::Arc;
 
@@ -49,22 +27,22 @@ use smallvec::SmallVec;
 use crate::batch::{Actor, Batch};
 use crate::command::Mutation;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::inode::layout::Layout;
 use crate::inode::{Dentry, Inode};
 use crate::keys;
-use crate::layout::Layout;
 use crate::path;
+use crate::path::resolve::USUAL_DEPTH;
+use crate::quota::usage::Delta;
 use crate::reply::Reply;
-use crate::resolve::USUAL_DEPTH;
 use crate::rows::Rows;
 use crate::settings::Settings;
 use crate::snapshots::keys::Section;
-use crate::usage::Delta;
 
-fn ids(inodes: &[Arc<Inode>]) -> SmallVec<[u64; USUAL_DEPTH]> {
+pub(crate) fn ids(inodes: &[Arc<Inode>]) -> SmallVec<[u64; USUAL_DEPTH]> {
     inodes.iter().map(|inode| inode.id).collect()
 }
 
-fn fail<T>(kind: ErrorKind, message: String) -> Result<T, Failure> {
+pub(crate) fn fail<T>(kind: ErrorKind, message: String) -> Result<T, Failure> {
     Err(FsError::new(kind, message).into())
 }
 
@@ -204,12 +182,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Replicated time, ms.
-    fn now(&self) -> i64 {
+    pub(crate) fn now(&self) -> i64 {
         self.state.time_ms
     }
 
     /// Returns a new inode id.
-    fn new_id(&mut self) -> u64 {
+    pub(crate) fn new_id(&mut self) -> u64 {
         let id = self.state.next_inode;
         self.state.next_inode += 1;
         id
@@ -217,7 +195,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Adds `delta` to the recursive counts of directories, each of which contains the next.
     /// Returns the change for those above them.
-    fn add_usage(&mut self, directories: &[u64], mut delta: Delta) -> Result<Delta, RowsError> {
+    pub(crate) fn add_usage(
+        &mut self,
+        directories: &[u64],
+        mut delta: Delta,
+    ) -> Result<Delta, RowsError> {
         for &id in directories.iter().rev() {
             if delta == Delta::default() {
                 break;
@@ -236,7 +218,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Adds `children` to a directory's entries, and updates its modification time, which never
     /// goes back (`updateModificationTime`).
-    fn touch_directory(&mut self, id: u64, children: i32, mtime: i64) -> Result<(), RowsError> {
+    pub(crate) fn touch_directory(
+        &mut self,
+        id: u64,
+        children: i32,
+        mtime: i64,
+    ) -> Result<(), RowsError> {
         let inode = self.overlay.edit(id)?;
         inode.mtime = inode.mtime.max(mtime);
         let directory = inode.directory_mut()?;
@@ -248,13 +235,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Adds a directory entry for a new or moved inode.
-    fn link(&mut self, inode: &Inode) -> Result<(), RowsError> {
+    pub(crate) fn link(&mut self, inode: &Inode) -> Result<(), RowsError> {
         let entry = Dentry { child: inode.id, kind: inode.kind() };
         self.overlay.set_dentry(inode.parent, inode.name.as_bytes(), Some(entry))
     }
 
     /// Gives an unlinked inode another place, and returns it. The caller updates the counts.
-    fn link_at(&mut self, id: u64, parent: u64, name: &str) -> Result<Inode, RowsError> {
+    pub(crate) fn link_at(&mut self, id: u64, parent: u64, name: &str) -> Result<Inode, RowsError> {
         let moved = self.overlay.edit(id)?;
         moved.parent = parent;
         moved.name = name.into();
@@ -264,7 +251,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Removes an inode from its directory, and updates counts and times. Its rows stay.
-    fn unlink(&mut self, ancestors: &[u64], inode: &Inode) -> Result<(), RowsError> {
+    pub(crate) fn unlink(&mut self, ancestors: &[u64], inode: &Inode) -> Result<(), RowsError> {
         let mtime = self.time_of_entry(inode.parent, &inode.name);
         self.overlay.set_dentry(inode.parent, inode.name.as_bytes(), None)?;
         self.add_usage(ancestors, Delta::of(inode).negated())?;
@@ -273,7 +260,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Removes the rows of an unlinked inode. Directories with entries and files with many blocks
     /// go to the reap queue. Returns the bytes of [`Batch::purge`].
-    fn discard(&mut self, inode: &Inode) -> Result<u64, RowsError> {
+    pub(crate) fn discard(&mut self, inode: &Inode) -> Result<u64, RowsError> {
         let has_entries = inode.directory().is_some_and(|d| d.children > 0);
         if has_entries || inode.block_count() > MAX_PURGED_BLOCKS {
             self.queue_reap(inode.id).map(|()| 0)
@@ -284,7 +271,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Removes all rows of an unlinked file or empty directory. Returns the bytes of its content
     /// and its attributes, where blocks count as [`BLOCK_COST`].
-    fn purge(&mut self, inode: &Inode) -> Result<u64, RowsError> {
+    pub(crate) fn purge(&mut self, inode: &Inode) -> Result<u64, RowsError> {
         let mut bytes = 0;
         if let Some((file, layout)) = inode.file().zip(inode.layout()) {
             if let Some(open) = &file.lease {
@@ -320,7 +307,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Reads the content of an inline file.
-    fn content(&mut self, inode: &Inode) -> Result<Bytes, RowsError> {
+    pub(crate) fn content(&mut self, inode: &Inode) -> Result<Bytes, RowsError> {
         if inode.file().is_none_or(|file| file.length == 0) {
             return Ok(Bytes::new());
         }

@@ -12,7 +12,7 @@ use crate::rows::Rows;
 
 /// A step ends when it has removed so many bytes of contents and attributes. It must read all of
 /// them for the checksum. Blocks count as [`super::BLOCK_COST`].
-pub(super) const MAX_BYTES: u64 = 4 << 20;
+pub(crate) const MAX_BYTES: u64 = 4 << 20;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     fn max_reaped_bytes(&self) -> u64 {

@@ -4,19 +4,19 @@
 //! permissions below ([`crate::subtree`]).
 
 use super::{fail, ids, verify_entry};
-use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::command::RenameMode;
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::events::Event;
 use crate::inode::Inode;
 use crate::path;
+use crate::path::resolve::{ResolvedPath, check_access, lookup_path, not_found, resolve_path};
 use crate::permission::Checks;
+use crate::permission::access::Access;
+use crate::quota::usage::{Delta, verify_quota};
 use crate::reply::Reply;
-use crate::resolve::{ResolvedPath, check_access, lookup_path, not_found, resolve_path};
 use crate::rows::Rows;
 use crate::undelete::DeletionCause;
-use crate::usage::{Delta, verify_quota};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn rename(
@@ -161,7 +161,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Moves the source to a free place in `parent`, and updates counts and times.
-    pub(super) fn move_entry(
+    pub(crate) fn move_entry(
         &mut self,
         from: &ResolvedPath<'_>,
         to: &ResolvedPath<'_>,

@@ -1,14 +1,14 @@
-//! Applies mutations of paths below `/.reserved` to the real paths; see [`crate::reserved`].
+//! Applies mutations of paths below `/.reserved` to the real paths; see [`crate::path::reserved`].
 
 use super::fail;
 use crate::batch::{Actor, Batch};
 use crate::command::Mutation;
 use crate::error::{ErrorKind, Failure};
-use crate::hidden_names::conceal;
 use crate::path::is_reserved;
+use crate::path::reserved::{is_raw, real_path};
 use crate::permission::check_superuser;
+use crate::permission::hidden_names::conceal;
 use crate::reply::Reply;
-use crate::reserved::{is_raw, real_path};
 use crate::rows::Rows;
 use crate::snapshots::SnapshotOp;
 

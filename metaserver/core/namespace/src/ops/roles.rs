@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use crate::batch::Batch;
 use crate::error::Failure;
+use crate::path::resolve::not_formed;
 use crate::reply::Reply;
-use crate::resolve::not_formed;
 use crate::rows::Rows;
 use crate::settings::{DeclaredRole, Settings};
 
@@ -47,7 +47,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 mod tests {
     use super::*;
     use crate::command::{Command, Op};
-    use crate::memory::MemoryRows;
+    use crate::rows::memory::MemoryRows;
 
     #[test]
     fn forced_roles_override_settings_until_newer_ones() {

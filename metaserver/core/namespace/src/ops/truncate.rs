@@ -5,18 +5,18 @@
 
 use super::leases::OpenAttempt;
 use super::{fail, ids};
-use crate::access::Access;
 use crate::batch::{Actor, Batch};
 use crate::blocks::FileBlock;
 use crate::error::{ErrorKind, Failure};
 use crate::events::Event;
 use crate::features::{LENGTH_AFTER_CUT, TRUNCATE_QUOTA};
-use crate::layout::Layout;
+use crate::inode::layout::Layout;
+use crate::path::resolve::{check_access, resolve_path};
 use crate::permission::Checks;
+use crate::permission::access::Access;
+use crate::quota::usage::{Delta, verify_quota, verify_total};
 use crate::reply::Reply;
-use crate::resolve::{check_access, resolve_path};
 use crate::rows::Rows;
-use crate::usage::{Delta, verify_quota, verify_total};
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn truncate(

@@ -7,6 +7,8 @@
 //! `NameNodeRpcServer.checkPathLength`, `FSDirectory.verifyMaxComponentLength` and the handling of
 //! `/.reserved` in `FSDirectory` of HDFS 3.4.
 
+pub(crate) mod reserved;
+pub(crate) mod resolve;
 #[cfg(test)]
 mod tests;
 

@@ -3,13 +3,16 @@
 //! Rules and messages come from `FSPermissionChecker`, `FSDirectory.checkTraverse`,
 //! `FSDirectory.checkOwner` and `FSDirAttrOp.setOwner` of HDFS 3.4.
 
+pub mod access;
+pub(crate) mod hidden_names;
+pub mod principal;
 #[cfg(test)]
 mod tests;
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crate::access::{Access, STICKY};
+use self::access::{Access, STICKY};
 use crate::acl::{AclScope, AclType};
 use crate::caller::{Caller, UNKNOWN_GROUPS};
 use crate::command::Mutation;

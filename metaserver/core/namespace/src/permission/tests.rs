@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::acl::{AclEntry, parse_acl_spec};
-use crate::test_inodes;
+use crate::inode::test_inodes;
 
 const READ: Access = Access::READ;
 const WRITE: Access = Access::WRITE;

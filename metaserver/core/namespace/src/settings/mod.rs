@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
 use crate::features::{ACCOUNT_USERS, BACKUP_SETTINGS, BLOCK_BACKUP, SETTINGS_IN_BACKUP};
-use crate::principal::check_name;
+use crate::permission::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
 pub use block_backup::{BlockBackupSettings, BlockPlace, MIN_BANDWIDTH};

@@ -6,7 +6,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
-use crate::principal::{check_name, short_name};
+use crate::permission::principal::{check_name, short_name};
 
 /// As the only entry of a list, it matches everything.
 const ANY: &str = "*";

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Settings;
 use crate::path;
-use crate::principal::check_name;
+use crate::permission::principal::check_name;
 
 /// The leader checks every team each second.
 pub const MAX_TEAMS: usize = 512;

@@ -14,7 +14,7 @@ use super::{Snapshot, SnapshotRef};
 use crate::error::RowsError;
 use crate::inode::Inode;
 use crate::keys;
-use crate::resolve::Tree;
+use crate::path::resolve::Tree;
 
 /// At most one for each root.
 pub(crate) type Covers = SmallVec<[Cover; 1]>;

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{FileRef, SnapshotRef};
 use crate::inode::{Inode, MAX_NUMBER, Usage};
-use crate::usage::Delta;
+use crate::quota::usage::Delta;
 
 /// Few inodes record anything, so the others spend one pointer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

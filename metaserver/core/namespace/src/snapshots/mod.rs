@@ -6,16 +6,20 @@
 //! - `fields` has what inodes record, and `sharing` what blocks record.
 //! - `covers` finds the snapshots that contain an inode.
 //! - `versions` reads the rows of a snapshot, and `read_ahead` speeds that up for a diff.
-//! - `ops/snapshots` creates and deletes snapshots, saves rows, and keeps blocks and counts.
+//! - `ops` creates and deletes snapshots, saves rows, and keeps blocks and counts.
+//! - `view` lists snapshots and resolves paths in them, and `diff` compares two versions.
 
 pub(crate) mod covers;
+mod diff;
 pub(crate) mod fields;
 pub(crate) mod keys;
+mod ops;
 pub(crate) mod read_ahead;
 mod report;
 pub(crate) mod saved;
 pub(crate) mod sharing;
 pub(crate) mod versions;
+mod view;
 
 use serde::{Deserialize, Serialize};
 

@@ -8,8 +8,8 @@ use super::{SnapshotRef, keys as snapshot_keys};
 use crate::blocks::{Block, FileBlock};
 use crate::error::RowsError;
 use crate::keys::{self, table};
-use crate::resolve::Tree;
-use crate::usage::{Delta, signed};
+use crate::path::resolve::Tree;
+use crate::quota::usage::{Delta, signed};
 
 /// What a row was before its first change after a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

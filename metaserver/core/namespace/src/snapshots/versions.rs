@@ -16,7 +16,7 @@ use crate::error::RowsError;
 use crate::inode::{Dentry, Inode};
 use crate::keys;
 use crate::path::MAX_PATH_DEPTH;
-use crate::resolve::{Committed, Tree};
+use crate::path::resolve::{Committed, Tree};
 use crate::rows::{Rows, follow, read_block, read_child, read_row, with_large_acl};
 
 /// A scan reads so many rows of each table at first, and then more and more.

@@ -7,10 +7,11 @@ use bytes::Bytes;
 use super::View;
 use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
-use crate::resolve::Committed;
+use crate::keys;
+use crate::path::reserved;
+use crate::path::resolve::Committed;
 use crate::rows::Rows;
 use crate::snapshots::FileRef;
-use crate::{keys, reserved};
 
 impl<R: Rows + ?Sized> View<'_, R> {
     /// Reads the content of an inline file; `None`: there is no such file, or it is on DataNodes.

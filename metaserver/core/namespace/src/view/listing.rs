@@ -6,15 +6,16 @@ use std::sync::Arc;
 use metafs_format::Format;
 
 use super::View;
-use crate::access::Access;
 use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::inode::Inode;
+use crate::path;
+use crate::path::reserved;
+use crate::path::resolve::ResolvedPath;
+use crate::permission::access::Access;
 use crate::reply::{FileStatus, Listing};
-use crate::resolve::ResolvedPath;
 use crate::rows::{Children, Rows};
 use crate::snapshots::DOT_SNAPSHOT;
-use crate::{path, reserved};
 
 /// Limit of entries in a small directory.
 const SMALL: u32 = 128;

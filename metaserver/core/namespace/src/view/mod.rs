@@ -2,16 +2,8 @@
 //!
 //! Queries change nothing, not even access times. They accept the paths of [`View::real_path`].
 
-mod block_scan;
-mod blocks;
-mod diff;
 mod inodes;
-mod kept;
-mod listable;
 mod listing;
-mod move_out;
-mod snapshots;
-mod tiers;
 
 use std::borrow::Cow;
 use std::ops::{Bound, ControlFlow};
@@ -20,36 +12,35 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_format::Format;
 
-use self::block_scan::scan_while;
-use crate::access::Access;
-use crate::admission::Admission;
+use crate::backup::admission::Admission;
 use crate::backup::{self, BackupTotals, RestoreState};
 use crate::blocks::on_datanodes;
 use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
-use crate::hidden_names::conceal;
+use crate::inode::layout::Layout;
 use crate::inode::{Inode, ROOT};
 use crate::keys;
-use crate::layout::Layout;
 use crate::move_in::MoveIn;
+use crate::path::reserved;
+use crate::path::resolve::{
+    Committed, ResolvedPath, check_access, lookup_path, not_formed, not_found,
+};
+use crate::permission::access::Access;
+use crate::permission::hidden_names::conceal;
 use crate::permission::{self, Checks};
-use crate::reply::{AclStatus, Content, ContentSummary, FileStatus, Totals, XAttrs};
-use crate::reserved;
-use crate::resolve::{Committed, ResolvedPath, check_access, lookup_path, not_formed, not_found};
+use crate::reply::{Content, FileStatus, Totals};
 use crate::rows::Rows;
 use crate::settings::{Settings, TablestoreMode};
 use crate::state::State;
-use crate::usage::{Delta, consumed_by_type};
-use crate::xattr::{self, RequestedXAttrs, Scope, XAttr, XAttrName};
+use crate::xattr::{self, XAttrName};
 
-pub use listable::ListCheck;
 pub use listing::Page;
 
 /// The committed namespace.
 pub struct View<'a, R: Rows + ?Sized> {
-    rows: &'a R,
-    state: Cow<'a, State>,
-    settings: Cow<'a, Option<Arc<Settings>>>,
+    pub(crate) rows: &'a R,
+    pub(crate) state: Cow<'a, State>,
+    pub(crate) settings: Cow<'a, Option<Arc<Settings>>>,
 }
 
 impl<'a, R: Rows + ?Sized> View<'a, R> {
@@ -282,7 +273,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// Resolves a path that the caller may traverse, and runs `query` on it. No error names a path
     /// that is hidden from the caller.
     #[inline]
-    fn at<T>(
+    pub(crate) fn at<T>(
         &self,
         caller: &Caller,
         path: &str,
@@ -302,7 +293,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     }
 
     /// Checks the caller's rights on the path's own inode.
-    fn check_target(
+    pub(crate) fn check_target(
         &self,
         caller: &Caller,
         resolved: &ResolvedPath<'_>,
@@ -312,7 +303,10 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         Ok(check_access(&*self.effective_caller(caller)?, resolved, target)?)
     }
 
-    fn effective_caller<'c>(&self, caller: &'c Caller) -> Result<Cow<'c, Caller>, FsError> {
+    pub(crate) fn effective_caller<'c>(
+        &self,
+        caller: &'c Caller,
+    ) -> Result<Cow<'c, Caller>, FsError> {
         match &*self.settings {
             Some(settings) => Ok(permission::effective_caller(caller, settings, None)),
             None => Err(not_formed()),
@@ -367,139 +361,6 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         Ok(inode.storage_policy)
     }
 
-    /// `getContentSummary`. It reads counters and does not walk the tree.
-    ///
-    /// So the caller needs the permission to list the directory itself. HDFS also checks the
-    /// directories below.
-    ///
-    /// # Errors
-    /// FileNotFound; AccessControl.
-    pub fn content_summary(&self, caller: &Caller, path: &str) -> Result<ContentSummary, Failure> {
-        self.at(caller, path, |resolved| {
-            let Some(inode) = resolved.target().filter(|inode| !inode.is_dot_snapshot()) else {
-                return Err(not_found("File", path).into());
-            };
-            if inode.is_directory() {
-                self.check_target(caller, resolved, Access::READ_EXECUTE)?;
-            }
-            let usage = inode.usage().delta().plus(Delta::held_by(inode)).usage();
-            let directory = inode.directory();
-            Ok(ContentSummary {
-                directories: usage.directories,
-                files: usage.files,
-                length: usage.length,
-                space_consumed: usage.space,
-                quota: directory.and_then(|d| d.quota),
-                space_quota: directory.and_then(|d| d.space_quota),
-                type_quotas: inode.type_quotas.all(),
-                consumed_by_type: consumed_by_type(resolved.version()),
-                in_snapshots: inode.snapshots.get().held.of_entries(),
-            })
-        })
-    }
-
-    /// `getQuotaUsage`.
-    ///
-    /// # Errors
-    /// FileNotFound; AccessControl.
-    pub fn quota_usage(&self, caller: &Caller, path: &str) -> Result<ContentSummary, Failure> {
-        match self.content_summary(caller, path) {
-            Err(Failure::Fs(error)) if error.kind == ErrorKind::FileNotFound => {
-                Err(not_found("File/Directory", path).into())
-            }
-            other => other,
-        }
-    }
-
-    /// `getAclStatus`.
-    ///
-    /// # Errors
-    /// FileNotFound; AccessControl.
-    pub fn acl_status(&self, caller: &Caller, path: &str) -> Result<AclStatus, Failure> {
-        self.at(caller, path, |resolved| Ok(AclStatus::of(resolved.existing()?)))
-    }
-
-    /// `getXAttrs`: the requested attributes, or all that the caller may see.
-    ///
-    /// # Errors
-    /// FileNotFound; AccessControl; XAttrNotFound if a requested attribute does not exist.
-    pub fn xattrs(
-        &self,
-        caller: &Caller,
-        path: &str,
-        requested: Option<&RequestedXAttrs>,
-    ) -> Result<XAttrs, Failure> {
-        let scope = Scope::new(caller, reserved::is_raw(path));
-        let names = requested.map(RequestedXAttrs::names);
-        for name in names.unwrap_or_default() {
-            xattr::check_name(scope, name)?;
-        }
-        let inode = &self.at(caller, path, |resolved| {
-            self.check_target(caller, resolved, Access::READ)?;
-            Ok(resolved.existing()?.clone())
-        })?;
-        let Some(names) = names else {
-            let mut all = Vec::new();
-            self.visit_xattrs(scope, inode, |name, value| {
-                all.push(XAttr { name, value: Bytes::copy_from_slice(value) });
-            })?;
-            return Ok(all);
-        };
-        names
-            .iter()
-            .map(|name| {
-                let key = keys::xattr(inode.id, name);
-                match self.rows_of(inode).get(&key)? {
-                    Some(value) => {
-                        Ok(XAttr { name: name.clone(), value: keys::decode_raw(&key, &value)? })
-                    }
-                    None => Err(xattr::not_found().into()),
-                }
-            })
-            .collect()
-    }
-
-    /// `listXAttrs`: the names that the caller may see.
-    ///
-    /// # Errors
-    /// FileNotFound; AccessControl.
-    pub fn list_xattrs(&self, caller: &Caller, path: &str) -> Result<Vec<XAttrName>, Failure> {
-        self.at(caller, path, |resolved| {
-            self.check_target(caller, resolved, Access::READ)?;
-            let (scope, mut names) = (Scope::new(caller, reserved::is_raw(path)), Vec::new());
-            self.visit_xattrs(scope, resolved.existing()?, |name, _| names.push(name))?;
-            Ok(names)
-        })
-    }
-
-    /// Calls `visit` for each attribute that the caller may see.
-    fn visit_xattrs(
-        &self,
-        scope: Scope,
-        inode: &Inode,
-        mut visit: impl FnMut(XAttrName, &[u8]),
-    ) -> Result<(), RowsError> {
-        if inode.xattrs == 0 {
-            return Ok(());
-        }
-        let mut failed = None;
-        let prefix = keys::xattr_prefix(inode.id);
-        self.rows_of(inode).scan(&prefix, Bound::Unbounded, &mut |key, value| {
-            match (keys::xattr_name(key), keys::raw_body(key, value)) {
-                (Some(name), Ok(value)) => {
-                    if xattr::is_visible(scope, &name) {
-                        visit(name, value);
-                    }
-                    return ControlFlow::Continue(());
-                }
-                (None, _) => failed = Some(keys::corrupt(key, "no name".into())),
-                (_, Err(error)) => failed = Some(error),
-            }
-            ControlFlow::Break(())
-        })?;
-        failed.map_or(Ok(()), Err)
-    }
-
     /// `checkAccess`. `rwx`: three bits.
     ///
     /// # Errors
@@ -542,7 +403,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     }
 
     /// Finds a file, and checks that the caller may read its content.
-    fn readable_file(&self, caller: &Caller, path: &str) -> Result<Arc<Inode>, Failure> {
+    pub(crate) fn readable_file(&self, caller: &Caller, path: &str) -> Result<Arc<Inode>, Failure> {
         self.at(caller, path, |resolved| {
             let inode = resolved.file()?.clone();
             self.check_target(caller, resolved, Access::READ)?;

@@ -4,8 +4,10 @@
 //! `FSDirXAttrOp` of HDFS 3.4. The rules of xattr namespaces apply even where permission checks are
 //! off (see [`crate::permission::effective_caller`]).
 
+mod ops;
 #[cfg(test)]
 mod tests;
+mod view;
 
 use std::collections::HashSet;
 use std::fmt;
@@ -13,10 +15,10 @@ use std::fmt;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::access::{Access, STICKY};
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
 use crate::inode::Inode;
+use crate::permission::access::{Access, STICKY};
 use crate::settings::Settings;
 
 /// The namespace of an attribute's name (`XAttr.NameSpace`).

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::test_inodes::{directory, file};
+use crate::inode::test_inodes::{directory, file};
 
 fn caller(superuser: bool) -> Caller {
     Caller { user: "joe".into(), groups: vec![], superuser }

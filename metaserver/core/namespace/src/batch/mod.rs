@@ -1,0 +1,448 @@
+//! Applies commands to committed rows, and collects the changes.
+//!
+//! [`crate::ops`] implements the operations. Each one first checks everything, in HDFS's order, and
+//! then changes the overlay. So a command that fails changes nothing. The one exception is that of
+//! HDFS: a client that gets a RecoveryInProgressException may have started this recovery.
+
+pub(crate) mod checksum;
+pub(crate) mod journal;
+mod overlay;
+mod retry_cache;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use metafs_format::{Form, Format};
+
+use self::overlay::Overlay;
+use crate::backup;
+use crate::blocks::{BlockChanges, FileBlock};
+use crate::caller::{CallId, Caller};
+use crate::command::{Command, Mutation, Op};
+use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::events::Event;
+use crate::features::{EMPTY_TRASH, RESERVED_PATHS};
+use crate::inode::{Dentry, Inode};
+use crate::keys;
+use crate::path::resolve::{Tree, not_formed};
+use crate::permission;
+use crate::permission::hidden_names::conceal_quota;
+use crate::permission::principal::check_name;
+use crate::reply::Reply;
+use crate::rows::changes::RowChange;
+use crate::rows::{Changes, Rows};
+use crate::settings::{BackupMode, Settings};
+use crate::state::State;
+use crate::subtree::MAX_ENTRIES_IN_APPLY;
+
+/// A batch with so many bytes of changed rows, before and after, is full.
+const MAX_SIZE: usize = 16 << 20;
+
+/// Commands that are applied together.
+pub struct Batch<'a, R: Rows + ?Sized> {
+    pub(crate) overlay: Overlay<'a, R>,
+    pub(crate) state: State,
+    committed: State,
+    pub(crate) settings: Option<Arc<Settings>>,
+    pub(crate) settings_changed: bool,
+    /// How the current command checks the permissions below a directory that it removes.
+    pub(crate) removal_check: RemovalCheck,
+    pub(crate) max_entries_in_apply: u64,
+    /// Whether the current command follows the rules in `format_1/replay.rs`.
+    pub(crate) in_format_1: bool,
+    /// Set if a command recorded how far the backup is complete.
+    pub(crate) backed_up_index: Option<u64>,
+    pub(crate) block_changes: BlockChanges,
+    /// The blocks that the current command has removed, and that snapshots may need.
+    pub(crate) removed_blocks: BTreeMap<u64, FileBlock>,
+    /// Those of the current command.
+    pub(crate) events: Vec<Event>,
+}
+
+/// How a command checks the permissions below a directory that it removes; see [`crate::subtree`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum RemovalCheck {
+    /// Walks a small tree, and does not remove a large one.
+    #[default]
+    SmallTree,
+    /// Like [`RemovalCheck::SmallTree`], but registers a check of a large tree.
+    Register,
+    /// The leader has checked everything below this directory.
+    Finished(u64),
+}
+
+impl Op {
+    /// Whether it brings rows of another namespace. It must be the only command of its batch,
+    /// because such a batch does not derive the rows of large ACLs from their inodes.
+    pub fn is_bulk_load(&self) -> bool {
+        matches!(self, Op::Import(_) | Op::Restore(_))
+    }
+}
+
+/// The caller and the settings of a client's mutation.
+pub(crate) struct Actor<'c> {
+    /// The user who sends the mutation, and who owns new inodes.
+    pub caller: &'c Caller,
+    /// The caller for permission checks; see [`permission::effective_caller`].
+    pub effective: &'c Caller,
+    pub settings: &'c Settings,
+    /// Whether the client has named a path below `/.reserved/raw`.
+    pub is_raw: bool,
+}
+
+impl<R: Rows + ?Sized> Tree for Batch<'_, R> {
+    fn inode(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        self.overlay.inode(id)
+    }
+
+    fn child(&mut self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
+        self.overlay.child(parent, name)
+    }
+
+    fn entries(
+        &mut self,
+        parent: u64,
+        after: &[u8],
+        limit: usize,
+    ) -> Result<Vec<(Vec<u8>, Dentry)>, RowsError> {
+        self.overlay.children(parent, after, limit)
+    }
+
+    fn first_row(
+        &mut self,
+        prefix: &[u8],
+        from: &[u8],
+    ) -> Result<Option<(Vec<u8>, Bytes)>, RowsError> {
+        Ok(self.overlay.scan_raw_from(prefix, from, 1)?.pop())
+    }
+
+    fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
+        self.overlay.dentry(parent, name)
+    }
+
+    fn row<T: Form>(&mut self, key: &[u8]) -> Result<Option<T>, RowsError> {
+        self.overlay.raw(key)?.map(|value| keys::decode(key, &value)).transpose()
+    }
+}
+
+impl<'a, R: Rows + ?Sized> Batch<'a, R> {
+    /// Creates an empty batch over `rows`.
+    ///
+    /// # Errors
+    /// If the state or the settings cannot be read.
+    pub fn new(rows: &'a R) -> Result<Self, RowsError> {
+        let state = rows.state()?.into_owned();
+        Ok(Self {
+            overlay: Overlay::new(rows),
+            committed: state.clone(),
+            state,
+            settings: rows.settings()?.into_owned(),
+            settings_changed: false,
+            removal_check: RemovalCheck::default(),
+            max_entries_in_apply: MAX_ENTRIES_IN_APPLY,
+            in_format_1: false,
+            backed_up_index: None,
+            block_changes: BlockChanges::default(),
+            removed_blocks: BTreeMap::new(),
+            events: Vec::new(),
+        })
+    }
+
+    /// Allocates the memory that so many usual commands need.
+    pub fn reserve(&mut self, commands: usize) {
+        self.overlay.reserve(commands);
+    }
+
+    /// Whether the next command needs a new batch.
+    ///
+    /// That is so if this one is large enough, or contains rows of an import or a restore: other
+    /// commands must read those from committed rows.
+    pub fn is_full(&self) -> bool {
+        self.overlay.size() >= MAX_SIZE || self.overlay.is_bulk_load()
+    }
+
+    /// Replaces [`MAX_ENTRIES_IN_APPLY`], so that small trees count as large in tests.
+    pub fn set_max_entries_in_apply(&mut self, entries: u64) {
+        self.max_entries_in_apply = entries;
+    }
+
+    /// The replicated settings after the commands so far.
+    pub fn settings(&self) -> Option<&Arc<Settings>> {
+        self.settings.as_ref()
+    }
+
+    /// See [`State::state_id_base`].
+    pub fn state_id_base(&self) -> u64 {
+        self.state.state_id_base
+    }
+
+    /// Applies a command. If it fails, it changes at most replicated time.
+    ///
+    /// # Errors
+    /// The outer error is a failure of the server, which must stop. The inner one is the answer to
+    /// the client.
+    pub fn apply(&mut self, command: &Command) -> Result<Result<Reply, FsError>, RowsError> {
+        let before_ms = self.state.time_ms;
+        self.state.time_ms = before_ms.max(command.time_ms);
+        self.events.clear();
+        if let Err(error) = self.state.format.require(command.op.needs()) {
+            return Ok(Err(error.into()));
+        }
+        if !command.op.is_bulk_load() {
+            self.watch_for_snapshots()?;
+        }
+        let result = match &command.op {
+            Op::Client(caller, mutation) => self.apply_mutation(caller, mutation),
+            Op::SetSettings(settings) => self.set_settings(settings),
+            Op::Reap { max_inodes } => {
+                self.housekeeping_beside_hdfs(|batch| batch.reap(*max_inodes))
+            }
+            Op::ExpireLeases { max_files } => {
+                self.housekeeping(|batch| batch.expire_leases(*max_files))
+            }
+            Op::Import(chunk) => self.unless_read_only(|batch| batch.import(chunk)),
+            Op::AtMostOnce(call, caller, mutation) => self.at_most_once(*call, caller, mutation),
+            Op::ForceRole { name, role } => self.force_role(name, *role),
+            Op::ClearForcedRoles => self.clear_forced_roles(),
+            Op::Restore(step) => self.restore(step),
+            Op::RecordUpload(progress) => self.record_upload(*progress).map_err(Failure::from),
+            Op::RemoveSubtree { check, call, caller, mutation } => {
+                self.remove_subtree(*check, *call, caller, mutation)
+            }
+            Op::RestartLeases => {
+                self.state.leases_restarted_ms = self.state.time_ms;
+                Ok(Reply::Done)
+            }
+            Op::EndSubtreeCheck { check } => {
+                self.end_subtree_check(*check);
+                Ok(Reply::Done)
+            }
+            Op::Admit(admission) => self.admit(*admission),
+            Op::CreateBlockPool(pool) => self.housekeeping(|batch| batch.create_block_pool(pool)),
+            Op::Blocks(op) => self.manage_blocks(op),
+            Op::RaiseFormat(format) => self.raise_format(*format),
+            Op::Survey(step) => self.housekeeping_beside_hdfs(|batch| batch.survey(step)),
+            Op::RecordAccess { inode } => self.housekeeping(|batch| batch.record_access(*inode)),
+            Op::Tokens(op) => self.change_tokens(op),
+            Op::RecordTime { jumped_from_ms } => {
+                if let Some(from_ms) = *jumped_from_ms {
+                    self.state.leases_restarted_ms = self.state.time_ms;
+                    // A leader that has just started may not have applied its whole log.
+                    self.record_time_jump(from_ms.max(before_ms))?;
+                }
+                Ok(Reply::Done)
+            }
+            Op::ExpireKept => self.housekeeping(Self::expire_kept),
+            Op::CloseKept { files } => self.housekeeping(|batch| batch.close_kept(files)),
+            Op::MergeSnapshots { max_rows } => {
+                self.housekeeping_beside_hdfs(|batch| batch.merge_snapshots(*max_rows))
+            }
+            Op::MoveIn(op) => self.change_move(op),
+            Op::Follow(edits) => self.follow(edits),
+            Op::MoveOut(op) => self.change_move_out(op),
+        };
+        if !matches!(result, Err(Failure::Rows(_))) {
+            self.save_for_snapshots()?;
+        }
+        match result {
+            Ok(reply) => Ok(Ok(reply)),
+            Err(Failure::Fs(error)) => Ok(Err(error)),
+            Err(Failure::Rows(fatal)) => Err(fatal),
+        }
+    }
+
+    /// Returns the changes, each row once.
+    ///
+    /// # Errors
+    /// If a value cannot be encoded.
+    pub fn finish(mut self) -> Result<Changes, RowsError> {
+        let log_for_backup = match self.settings.clone() {
+            Some(settings) if settings.backup_mode().is_some() => {
+                let restore = self.relevant_restore_state(&settings)?;
+                let mode = backup::mode(&settings, self.state.admission, restore.as_ref());
+                mode != BackupMode::Recovery
+            }
+            _ => false,
+        };
+        let reverted = if log_for_backup { self.overlay.reverted_keys() } else { Vec::new() };
+        let (mut changes, checksum) = self.overlay.finish()?;
+        changes.reverted = reverted;
+        changes.log_for_backup = log_for_backup;
+        self.state.checksum = self.state.checksum.wrapping_add(checksum.all);
+        self.state.backup_checksum = self.state.backup_checksum.wrapping_add(checksum.backup);
+        changes.backed_up_index = self.backed_up_index;
+        changes.blocks = self.block_changes;
+        if self.state != self.committed {
+            let value = keys::encode(&self.state)?;
+            changes.rows.push(RowChange {
+                key: keys::STATE_KEY,
+                value: Some(&value),
+                is_new: false,
+            });
+            changes.state = Some(self.state);
+        }
+        if let (true, Some(settings)) = (self.settings_changed, self.settings) {
+            let value = keys::encode(&*settings)?;
+            changes.rows.push(RowChange {
+                key: keys::SETTINGS_KEY,
+                value: Some(&value),
+                is_new: false,
+            });
+            changes.settings = Some(settings);
+        }
+        Ok(changes)
+    }
+
+    /// Runs an operation that is no client's. It fails in a read-only namespace, which must stay
+    /// equal to its backup.
+    fn unless_read_only(
+        &mut self,
+        operation: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
+    ) -> Result<Reply, Failure> {
+        if let Some(settings) = self.settings.clone() {
+            self.check_writable(&settings)?;
+        }
+        operation(self)
+    }
+
+    /// Runs a step of the leader's housekeeping. It fails while the cluster follows an HDFS, and
+    /// after it has stopped for the way back.
+    pub(crate) fn housekeeping(
+        &mut self,
+        step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
+    ) -> Result<Reply, Failure> {
+        self.check_not_following()?;
+        self.check_not_stopped()?;
+        self.housekeeping_beside_hdfs(step)
+    }
+
+    /// Runs a step that changes nothing that HDFS knows, so it may run while the cluster follows.
+    ///
+    /// It fails during an import: the rows must not change until their checksum is compared.
+    pub(crate) fn housekeeping_beside_hdfs(
+        &mut self,
+        step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
+    ) -> Result<Reply, Failure> {
+        if !self.in_format_1 {
+            self.check_no_import()?;
+        }
+        self.unless_read_only(step)
+    }
+
+    fn check_no_import(&self) -> Result<(), FsError> {
+        if self.state.import.is_none() {
+            return Ok(());
+        }
+        let message = "The namespace cannot change until its import ends; retry";
+        Err(FsError::new(ErrorKind::Retriable, message))
+    }
+
+    fn check_writable(&mut self, settings: &Settings) -> Result<(), Failure> {
+        let restore = self.relevant_restore_state(settings)?;
+        Ok(backup::check_writable(settings, self.state.admission, restore.as_ref())?)
+    }
+
+    pub(crate) fn apply_mutation(
+        &mut self,
+        caller: &Caller,
+        mutation: &Mutation,
+    ) -> Result<Reply, Failure> {
+        let Some(settings) = self.settings.clone() else {
+            return Err(not_formed().into());
+        };
+        self.check_not_following()?;
+        self.check_not_stopped()?;
+        self.check_no_import()?;
+        self.check_writable(&settings)?;
+        self.check_safe_mode(mutation)?;
+        if !self.in_format_1 {
+            check_name(&caller.user)?;
+            mutation.check()?;
+        }
+        let effective = permission::effective_caller(caller, &settings, Some(mutation));
+        let actor = Actor { caller, effective: &effective, settings: &settings, is_raw: false };
+        if self.state.format.has(RESERVED_PATHS) && mutation.has_reserved_path() {
+            return self.mutate_reserved(actor, mutation);
+        }
+        self.mutate(&actor, mutation).map_err(|failure| match mutation {
+            Mutation::Complete { path, inode, .. }
+            | Mutation::AddBlock { path, inode, .. }
+            | Mutation::CompleteBlocks { path, inode, .. } => {
+                conceal_quota(self, &effective, (path, *inode), failure)
+            }
+            _ => failure,
+        })
+    }
+
+    /// Removes a large tree if the leader has checked it, or registers a check.
+    fn remove_subtree(
+        &mut self,
+        check: Option<u64>,
+        call: Option<CallId>,
+        caller: &Caller,
+        mutation: &Mutation,
+    ) -> Result<Reply, Failure> {
+        self.removal_check = match check.and_then(|id| self.end_subtree_check(id)) {
+            Some(check) if check.caller == *caller => RemovalCheck::Finished(check.directory),
+            _ => RemovalCheck::Register,
+        };
+        let reply = match call {
+            Some(call) => self.at_most_once(call, caller, mutation),
+            None => self.apply_mutation(caller, mutation),
+        };
+        self.removal_check = RemovalCheck::default();
+        reply
+    }
+
+    fn raise_format(&mut self, format: Format) -> Result<Reply, Failure> {
+        if format > Format::NEWEST {
+            return Err(RowsError::NewerFormat(format).into());
+        }
+        self.state.format = self.state.format.max(format);
+        self.settle_settings()?;
+        Ok(Reply::Done)
+    }
+
+    /// Applies new settings. The first ones also create the root directory.
+    fn set_settings(&mut self, settings: &Settings) -> Result<Reply, Failure> {
+        if !self.in_format_1 {
+            settings.check()?;
+        }
+        match &self.settings {
+            Some(present) if settings.generation < present.generation => return Ok(Reply::Done),
+            Some(present) if **present == *settings => return Ok(Reply::Done),
+            Some(_) => self.check_mode_change(settings)?,
+            None => {
+                let root = Inode::root(settings, self.state.time_ms);
+                self.overlay.new_inode(Arc::new(root));
+                self.start_survey()?;
+                if self.state.format.has(EMPTY_TRASH) {
+                    self.overlay.set_raw(keys::TRASH_KEY, Some(keys::PRESENT))?;
+                }
+            }
+        }
+        let (first, restore_started) = (self.settings.is_none(), self.restore_state()?.is_some());
+        self.state.admission = self.state.admission.with(settings, first, restore_started);
+        self.state.drain_started_ms.take_if(|_| settings.backup_mode().is_none());
+        let former = self.settings.replace(Arc::new(settings.clone()));
+        self.settings_changed = true;
+        self.settle_settings()?;
+        if settings.events.is_some() && former.as_ref().is_none_or(|it| it.events.is_none()) {
+            // So a reader of another cluster finds a gap.
+            self.raise_state_id();
+        }
+        // Clients could not renew leases if the namespace was read-only until now. Besides, a
+        // shorter limit must not end leases at once.
+        self.state.leases_restarted_ms = self.state.time_ms;
+        let record = |batch: &mut Self| {
+            batch.record_retention(former.as_deref())?;
+            Ok(Reply::Done)
+        };
+        match self.housekeeping(record) {
+            // The rows must stay those of the backup or the export. The settings apply anyway.
+            Err(Failure::Fs(_)) => Ok(Reply::Done),
+            other => other,
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Records eras and marks of the block backup, and closes files for a drain.
+
+use crate::block_backup::{BlockBackupOp, Era, Eras, Mark};
+use crate::blocks::{Block, BlockOwner, FileBlock};
+use crate::features::BLOCK_BACKUP;
+use crate::keys::{self, ERAS_KEY};
+use crate::ops::fail;
+use crate::path::resolve::Tree;
+use crate::{Batch, ErrorKind, Failure, Reply, Rows, RowsError};
+
+impl<R: Rows + ?Sized> Batch<'_, R> {
+    pub(crate) fn change_block_backup(&mut self, op: &BlockBackupOp) -> Result<Reply, Failure> {
+        match op {
+            BlockBackupOp::OpenEra { name, cluster } => self.open_era(*name, cluster)?,
+            BlockBackupOp::SetMarks(marks) => {
+                marks.iter().try_for_each(|(block, mark)| self.set_mark(block, *mark))?;
+            }
+            BlockBackupOp::ApplyTiers => self.apply_tiers()?,
+            BlockBackupOp::SetDraining(false) => self.state.drain_started_ms = None,
+            BlockBackupOp::SetDraining(true) => {
+                // A repeated request starts a new drain, which verifies the objects again.
+                let least = self.state.drain_started_ms.map_or(0, |last| last.saturating_add(1));
+                self.state.drain_started_ms = Some(self.state.time_ms.max(least));
+            }
+            BlockBackupOp::ReleaseFiles(_) if self.state.drain_started_ms.is_none() => {}
+            BlockBackupOp::ReleaseFiles(files) => {
+                for id in files {
+                    if let Some(inode) = self.overlay.inode(*id)? {
+                        self.take_from_writer(&inode)?;
+                    }
+                }
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    fn open_era(&mut self, name: u64, cluster: &str) -> Result<(), Failure> {
+        self.block_pool()?;
+        let settings = self.settings.clone().unwrap_or_default();
+        let backup = settings.backup.as_ref().filter(|backup| backup.includes_blocks());
+        let eras = Eras::new(self.row(ERAS_KEY)?.unwrap_or_default(), backup);
+        if eras.open_for(cluster).is_some() {
+            return Ok(());
+        }
+        let Eras { configured: Some(place), backup, .. } = eras else {
+            return fail(ErrorKind::Io, "The block backup is off".into());
+        };
+        self.close_eras()?;
+        let era = Era { name, place, backup, cluster: cluster.into(), last_stamp: None };
+        Ok(self.edit_eras(|all, _| all.push(era))?)
+    }
+
+    /// Ends the uploads of this namespace into all eras, as after an import or a restore.
+    pub(crate) fn close_eras(&mut self) -> Result<(), RowsError> {
+        self.edit_eras(|all, stamp| {
+            all.iter_mut().for_each(|era| _ = era.last_stamp.get_or_insert(stamp));
+        })
+    }
+
+    /// Undoes [`Self::close_eras`] for a restore that resumes, and so gets later blocks.
+    pub(crate) fn reopen_eras(&mut self) -> Result<(), RowsError> {
+        self.edit_eras(|all, stamp| {
+            all.iter_mut().for_each(|era| _ = era.last_stamp.take_if(|last| *last == stamp));
+        })
+    }
+
+    /// `edit` also gets the last generation stamp.
+    pub(crate) fn edit_eras(
+        &mut self,
+        edit: impl FnOnce(&mut Vec<Era>, u64),
+    ) -> Result<(), RowsError> {
+        if !self.state.format.has(BLOCK_BACKUP) {
+            return Ok(());
+        }
+        let before: Vec<Era> = self.row(ERAS_KEY)?.unwrap_or_default();
+        let mut all = before.clone();
+        edit(&mut all, self.find_block_pool()?.map_or(0, |pool| pool.last_generation_stamp));
+        if all == before {
+            return Ok(());
+        }
+        let value = (!all.is_empty()).then(|| keys::encode(&all)).transpose()?;
+        self.overlay.set_raw(ERAS_KEY, value)
+    }
+
+    fn set_mark(&mut self, block: &Block, mark: Mark) -> Result<(), RowsError> {
+        let Some(BlockOwner { file, index }) = self.row(&keys::block_owner(block.id))? else {
+            return Ok(());
+        };
+        let stored = self.block(file, index)?;
+        if stored.block != *block || stored.mark == Some(mark) {
+            return Ok(());
+        }
+        self.set_block(file, index, &FileBlock { mark: Some(mark), ..stored })
+    }
+}

@@ -1,0 +1,112 @@
+//! Reads all blocks in the order of their files, which is also the order of the inodes.
+
+use std::ops::{Bound, ControlFlow};
+
+use crate::acl::row::StoredAcl;
+use crate::blocks::{BlockOwner, Blocks, StoredBlock};
+use crate::error::RowsError;
+use crate::inode::Body;
+use crate::keys::{self, table};
+use crate::rows::Rows;
+use crate::view::View;
+
+/// After so many inodes without blocks, a seek is faster than reading on.
+const MAX_SKIPPED: usize = 64;
+
+impl<R: Rows + ?Sized> View<'_, R> {
+    /// Reads up to `limit` blocks, from a place on. Also returns the place of the next one, if any.
+    ///
+    /// # Errors
+    /// If rows cannot be read, or contradict each other.
+    pub fn scan_blocks(
+        &self,
+        from: BlockOwner,
+        limit: usize,
+    ) -> Result<(Vec<StoredBlock>, Option<BlockOwner>), RowsError> {
+        let (mut blocks, mut indexes, mut next) =
+            (Vec::with_capacity(limit), Vec::with_capacity(limit), None);
+        self.scan_while(&[table::BLOCK], &keys::block(from.file, from.index), |key, value| {
+            let place = place(key).ok_or_else(|| keys::corrupt(key, "invalid key".into()))?;
+            if blocks.len() == limit {
+                next = Some(place);
+                return Ok(false);
+            }
+            let block = keys::decode(key, value)?;
+            blocks.push(StoredBlock { file: place.file, replication: 0, block, is_recent: false });
+            indexes.push(place.index);
+            Ok(true)
+        })?;
+        let mut done = 0;
+        while done < blocks.len() {
+            done += self.join_inodes(&mut blocks[done..], &indexes[done..])?;
+        }
+        Ok((blocks, next))
+    }
+
+    /// Completes the first blocks from their inodes, with one seek. Returns their number.
+    fn join_inodes(&self, blocks: &mut [StoredBlock], indexes: &[u32]) -> Result<usize, RowsError> {
+        let (start, mut done, mut skipped) = (keys::inode(blocks[0].file), 0, 0);
+        // With the table alone as the prefix, the store would read far ahead after each seek.
+        self.scan_while(&start[..2], &start, |key, value| {
+            if keys::trailing_id(key) != Some(blocks[done].file) {
+                skipped += 1;
+                return Ok(skipped < MAX_SKIPPED);
+            }
+            let (id, Body::BlockFile(file, Blocks { count })) = id_and_body(key, value)? else {
+                return Ok(false);
+            };
+            while let Some(stored) = blocks.get_mut(done).filter(|next| next.file == id) {
+                stored.replication = stored.block.replication(file.replication);
+                stored.is_recent = file.lease.is_some() && count.saturating_sub(indexes[done]) <= 2;
+                (done, skipped) = (done + 1, 0);
+            }
+            Ok(done < blocks.len())
+        })?;
+        if done == 0 {
+            return Err(keys::corrupt(&start, "it has blocks, but is no file".into()));
+        }
+        Ok(done)
+    }
+
+    pub(crate) fn scan_while(
+        &self,
+        prefix: &[u8],
+        start: &[u8],
+        visit: impl FnMut(&[u8], &[u8]) -> Result<bool, RowsError>,
+    ) -> Result<(), RowsError> {
+        scan_while(self.rows, prefix, start, visit)
+    }
+}
+
+/// Visits the rows with `prefix` from `start` on, as long as `visit` returns true.
+pub(crate) fn scan_while<R: Rows + ?Sized>(
+    rows: &R,
+    prefix: &[u8],
+    start: &[u8],
+    mut visit: impl FnMut(&[u8], &[u8]) -> Result<bool, RowsError>,
+) -> Result<(), RowsError> {
+    let mut result = Ok(());
+    rows.scan(prefix, Bound::Included(start), &mut |key, value| match visit(key, value) {
+        Ok(true) => ControlFlow::Continue(()),
+        last => {
+            result = last.map(|_| ());
+            ControlFlow::Break(())
+        }
+    })?;
+    result
+}
+
+/// Decodes an inode without copying its names. The head of a form never changes.
+fn id_and_body(key: &[u8], value: &[u8]) -> Result<(u64, Body), RowsError> {
+    type Head<'a> = (u64, u64, [&'a [u8]; 3], u16, i64, i64, Option<StoredAcl>, u16, Body);
+    match postcard::take_from_bytes::<Head<'_>>(keys::raw_body(key, value)?) {
+        Ok(((id, .., body), _tail)) => Ok((id, body)),
+        Err(error) => Err(keys::corrupt(key, error.to_string())),
+    }
+}
+
+/// The reverse of [`keys::block`].
+fn place(key: &[u8]) -> Option<BlockOwner> {
+    let (head, index) = key.split_last_chunk()?;
+    Some(BlockOwner { file: keys::trailing_id(head)?, index: u32::from_be_bytes(*index) })
+}

@@ -1,0 +1,85 @@
+//! Translates the paths below `/.reserved`, as `FSDirectory.resolveComponents` does.
+//!
+//! `/.reserved/.inodes/ID` names an inode by its id. `/.reserved/raw/PATH` names the same inode as
+//! `PATH`, and also shows the attributes of the namespace `raw`.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::inode::{Inode, ROOT};
+use crate::path::resolve::Tree;
+use crate::path::{self, MAX_PATH_DEPTH};
+use crate::settings::Settings;
+
+pub(crate) const TOP: &str = "/.reserved";
+/// The start of a path whose next component is an inode id.
+pub(crate) const BY_ID: &str = "/.reserved/.inodes/";
+const RAW: &str = "/.reserved/raw";
+
+#[inline]
+pub(crate) fn is_raw(path: &str) -> bool {
+    path::starts_with(path, RAW)
+}
+
+/// Returns the ordinary path for a normal path.
+#[inline]
+pub(crate) fn real_path<'p>(tree: &mut impl Tree, given: &'p str) -> Result<Cow<'p, str>, Failure> {
+    if is_raw(given) {
+        return Ok(Cow::Borrowed(if given == RAW { "/" } else { &given[RAW.len()..] }));
+    }
+    let Some(by_id) = given.strip_prefix(BY_ID) else { return Ok(Cow::Borrowed(given)) };
+    let (id, rest) = by_id.split_once('/').unwrap_or((by_id, ""));
+    // Renames can create trees of any depth, and each level costs two lookups.
+    let found = match id.parse::<u64>() {
+        Ok(id) => path_within(tree, id, MAX_PATH_DEPTH)?,
+        Err(_) => None,
+    };
+    let Some(found) = found else {
+        let message = format!("File for given inode path does not exist: {given}");
+        return Err(FsError::new(ErrorKind::FileNotFound, message).into());
+    };
+    Ok(Cow::Owned(match rest {
+        "" => found,
+        ".." => path::parent(&found).unwrap_or("/").to_owned(),
+        _ => path::join(&found, rest),
+    }))
+}
+
+/// Returns the path of an inode; `None`: it is deleted, or has more than `depth` components.
+pub(crate) fn path_within(
+    tree: &mut impl Tree,
+    mut id: u64,
+    depth: usize,
+) -> Result<Option<String>, RowsError> {
+    let mut names = Vec::new();
+    while id != ROOT {
+        if names.len() == depth {
+            return Ok(None);
+        }
+        let Some(inode) = tree.inode(id)? else { return Ok(None) };
+        let entry = tree.dentry(inode.parent, inode.name.as_bytes())?;
+        if entry.is_none_or(|entry| entry.child != id) {
+            return Ok(None);
+        }
+        names.push(inode.name.clone());
+        id = inode.parent;
+    }
+    names.reverse();
+    Ok(Some(format!("/{}", names.join("/"))))
+}
+
+/// What clients see as the directory [`TOP`].
+pub(crate) fn top(settings: &Settings) -> Arc<Inode> {
+    directory(settings, ".reserved", 0o1770)
+}
+
+/// What clients see as the entries of [`TOP`].
+pub(crate) fn entries(settings: &Settings) -> [Arc<Inode>; 2] {
+    [".inodes", "raw"].map(|name| directory(settings, name, 0o770))
+}
+
+fn directory(settings: &Settings, name: &str, permission: u16) -> Arc<Inode> {
+    let (name, owner) = (name.into(), "".into());
+    Arc::new(Inode { id: 0, name, owner, permission, ..Inode::root(settings, 0) })
+}

@@ -1,0 +1,98 @@
+//! Keeps errors from naming a path that the caller knows only by its inode id.
+//!
+//! Ids are consecutive, so every user can try them all. Errors are never stored, and no success
+//! becomes an error here, so this is no replicated rule.
+
+use crate::caller::Caller;
+use crate::error::{ErrorKind, Failure, FsError};
+use crate::path::MAX_PATH_DEPTH;
+use crate::path::reserved::{BY_ID, path_within, real_path};
+use crate::path::resolve::{Tree, lookup_path};
+use crate::permission::access::Access;
+use crate::permission::{has_access, traverse};
+
+/// Returns what `caller` may learn from the failure of an operation on the path `given`.
+#[cold]
+pub(crate) fn conceal(
+    tree: &mut impl Tree,
+    caller: &Caller,
+    given: &str,
+    failure: Failure,
+) -> Failure {
+    let Some(by_id) = given.strip_prefix(BY_ID) else { return failure };
+    // The caller has written the names after the id.
+    let start = match by_id.split_once('/') {
+        Some((id, rest)) if rest != ".." => &given[..BY_ID.len() + id.len()],
+        _ => given,
+    };
+    match real_path(tree, start) {
+        Ok(real) => conceal_path(tree, caller, given, &real, failure),
+        Err(Failure::Fs(_)) => failure,
+        Err(storage) => storage,
+    }
+}
+
+/// Like [`conceal`], for a writer that has opened `inode` as `given`. The file may have moved, and
+/// the error of a quota names a directory above its present place.
+#[cold]
+pub(crate) fn conceal_quota(
+    tree: &mut impl Tree,
+    caller: &Caller,
+    (given, inode): (&str, u64),
+    failure: Failure,
+) -> Failure {
+    use ErrorKind::{DsQuotaExceeded, TypeQuotaExceeded};
+    let Failure::Fs(FsError { kind: DsQuotaExceeded | TypeQuotaExceeded, .. }) = &failure else {
+        return failure;
+    };
+    let is_hidden = |tree: &mut _| match path_within(tree, inode, MAX_PATH_DEPTH)? {
+        Some(real) if real != given => Ok(!is_visible(tree, caller, &real)?),
+        _ => Ok(false),
+    };
+    match (is_hidden(tree), failure) {
+        (Ok(true), Failure::Fs(error)) => without_names(error.kind, caller, given).into(),
+        (Ok(_), failure) | (Err(failure), _) => failure,
+    }
+}
+
+/// Whether the caller can find the path by listing directories.
+fn is_visible(tree: &mut impl Tree, caller: &Caller, real: &str) -> Result<bool, Failure> {
+    let resolved = lookup_path(tree, real)?;
+    let mut above = resolved.ancestors().iter();
+    Ok(caller.superuser || above.all(|inode| has_access(caller, inode, Access::READ_EXECUTE)))
+}
+
+fn conceal_path(
+    tree: &mut impl Tree,
+    caller: &Caller,
+    given: &str,
+    real: &str,
+    failure: Failure,
+) -> Failure {
+    let (error, resolved) = match (failure, lookup_path(tree, real)) {
+        (Failure::Fs(error), Ok(resolved)) if !caller.superuser => (error, resolved),
+        (failure, Ok(_)) | (_, Err(failure)) => return failure,
+    };
+    let mut above = resolved.ancestors().iter();
+    let Some(closed) = above.find(|inode| !has_access(caller, inode, Access::READ_EXECUTE)) else {
+        return error.into();
+    };
+    Failure::Fs(match traverse(caller, &resolved.chain(), false) {
+        // This denial names the closed directory, which the caller can see.
+        Err(denial) if !has_access(caller, closed, Access::EXECUTE) => denial,
+        Err(denial) => without_names(denial.kind, caller, given),
+        Ok(()) if error.message.contains('/') => without_names(error.kind, caller, given),
+        Ok(()) => error,
+    })
+}
+
+fn without_names(kind: ErrorKind, caller: &Caller, given: &str) -> FsError {
+    let cause =
+        if kind == ErrorKind::AccessControl { "Permission denied" } else { kind.simple_name() };
+    let message = format!(
+        "{cause}: user={}, path=\"{given}\". The details are withheld, because this user may not \
+         list a directory above the inode",
+        caller.user
+    );
+    FsError::new(kind, message)
+}

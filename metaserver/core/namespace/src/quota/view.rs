@@ -1,0 +1,56 @@
+//! Reads the counts and quotas of a tree.
+
+use crate::caller::Caller;
+use crate::error::{ErrorKind, Failure};
+use crate::path::resolve::not_found;
+use crate::permission::access::Access;
+use crate::quota::usage::{Delta, consumed_by_type};
+use crate::reply::ContentSummary;
+use crate::rows::Rows;
+use crate::view::View;
+
+impl<R: Rows + ?Sized> View<'_, R> {
+    /// `getContentSummary`. It reads counters and does not walk the tree.
+    ///
+    /// So the caller needs the permission to list the directory itself. HDFS also checks the
+    /// directories below.
+    ///
+    /// # Errors
+    /// FileNotFound; AccessControl.
+    pub fn content_summary(&self, caller: &Caller, path: &str) -> Result<ContentSummary, Failure> {
+        self.at(caller, path, |resolved| {
+            let Some(inode) = resolved.target().filter(|inode| !inode.is_dot_snapshot()) else {
+                return Err(not_found("File", path).into());
+            };
+            if inode.is_directory() {
+                self.check_target(caller, resolved, Access::READ_EXECUTE)?;
+            }
+            let usage = inode.usage().delta().plus(Delta::held_by(inode)).usage();
+            let directory = inode.directory();
+            Ok(ContentSummary {
+                directories: usage.directories,
+                files: usage.files,
+                length: usage.length,
+                space_consumed: usage.space,
+                quota: directory.and_then(|d| d.quota),
+                space_quota: directory.and_then(|d| d.space_quota),
+                type_quotas: inode.type_quotas.all(),
+                consumed_by_type: consumed_by_type(resolved.version()),
+                in_snapshots: inode.snapshots.get().held.of_entries(),
+            })
+        })
+    }
+
+    /// `getQuotaUsage`.
+    ///
+    /// # Errors
+    /// FileNotFound; AccessControl.
+    pub fn quota_usage(&self, caller: &Caller, path: &str) -> Result<ContentSummary, Failure> {
+        match self.content_summary(caller, path) {
+            Err(Failure::Fs(error)) if error.kind == ErrorKind::FileNotFound => {
+                Err(not_found("File/Directory", path).into())
+            }
+            other => other,
+        }
+    }
+}

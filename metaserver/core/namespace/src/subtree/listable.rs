@@ -1,0 +1,158 @@
+//! Checks that a caller may list every directory of a tree, as HDFS does before it counts.
+//!
+//! The check runs in steps, and the tree may change between them. It skips each tree whose
+//! directories are alike ([`crate::differences`]), and the files after the last subdirectory.
+
+use crate::caller::Caller;
+use crate::differences::survey;
+use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::inode::{Inode, Kind};
+use crate::path::resolve::{Committed, Tree as _};
+use crate::permission::access::Access;
+use crate::rows::{Rows, read_entries};
+use crate::snapshots::SnapshotRef;
+use crate::snapshots::versions::Version;
+use crate::view::View;
+use crate::{path, permission};
+
+/// Entries that are read together.
+const PAGE: usize = 32;
+/// Limits the memory of a check. Only renames make a deeper tree.
+const MAX_DEPTH: usize = 1000;
+
+/// The progress of [`View::check_listable`].
+#[derive(Debug, Default)]
+pub struct ListCheck {
+    /// The directories from the top to the present one.
+    levels: Vec<Level>,
+    /// That of the top.
+    snapshot: Option<SnapshotRef>,
+    /// That of the namespace in the last step.
+    checksum: u128,
+    /// Number of entries that were read.
+    pub cost: usize,
+}
+
+#[derive(Debug)]
+struct Level {
+    directory: u64,
+    name: String,
+    /// Subdirectories of the last page that need a visit.
+    pending: Vec<u64>,
+    /// The entry that was checked last.
+    last: Vec<u8>,
+    /// No more than this number of directories are at and below the later entries.
+    unseen: u64,
+}
+
+impl ListCheck {
+    fn path(&self, top: &str, name: &str) -> String {
+        let names = self.levels.iter().skip(1).map(|level| level.name.as_str()).chain([name]);
+        path::join(top, &Vec::from_iter(names).join("/"))
+    }
+}
+
+impl<R: Rows + ?Sized> View<'_, R> {
+    /// Continues the check for about `budget` entries. Returns whether it is complete.
+    ///
+    /// # Errors
+    /// AccessControl, with the first directory that the caller may not list.
+    pub fn check_listable(
+        &self,
+        caller: &Caller,
+        path: &str,
+        check: &mut ListCheck,
+        budget: usize,
+    ) -> Result<bool, Failure> {
+        if self.effective_caller(caller)?.superuser {
+            return Ok(true);
+        }
+        let Some(top) = self.find(caller, path)?.filter(|top| top.is_directory()) else {
+            return Ok(true);
+        };
+        permission::check_inode_access(caller, &top, Access::READ_EXECUTE, path)?;
+        if check.levels.first().is_some_and(|level| level.directory == top.id)
+            && check.snapshot == top.snapshot()
+        {
+            // New directories must not make the check end early.
+            let has_changed = check.checksum != self.state.checksum && check.snapshot.is_none();
+            let unsure = check.levels.iter_mut().filter(|level| has_changed && level.unseen > 0);
+            unsure.for_each(|level| level.unseen = u64::MAX);
+        } else {
+            check.levels = Vec::from_iter(self.level_for(caller, &top)?);
+        }
+        (check.checksum, check.snapshot) = (self.state.checksum, top.snapshot());
+        let limit = check.cost.saturating_add(budget);
+        while !check.levels.is_empty() && check.cost < limit {
+            self.check_page(caller, path, check)?;
+            if check.levels.len() > MAX_DEPTH {
+                let message = format!("{path} is too deep to check the permissions below it");
+                return Err(FsError::new(ErrorKind::AccessControl, message).into());
+            }
+        }
+        Ok(check.levels.is_empty())
+    }
+
+    /// Enters the next subdirectory that needs a visit, or checks the next entries.
+    fn check_page(&self, caller: &Caller, top: &str, check: &mut ListCheck) -> Result<(), Failure> {
+        let rows = Version { rows: self.rows, snapshot: check.snapshot };
+        let Some(level) = check.levels.last_mut() else { return Ok(()) };
+        if let Some(id) = level.pending.pop() {
+            check.cost += 1;
+            if let Some(child) = rows.inode(id)? {
+                if !permission::has_access(caller, &child, Access::READ_EXECUTE) {
+                    let path = check.path(top, &child.name);
+                    permission::check_inode_access(caller, &child, Access::READ_EXECUTE, &path)?;
+                }
+                check.levels.extend(self.level_for(caller, &child)?);
+            }
+            return Ok(());
+        }
+        if level.unseen == 0 {
+            check.levels.pop();
+            return Ok(());
+        }
+        let entries = read_entries(&rows, level.directory, &level.last, PAGE)?;
+        check.cost += entries.len().max(1);
+        if entries.len() < PAGE {
+            level.unseen = 0;
+        }
+        for (name, entry) in entries {
+            level.last = name;
+            if entry.kind == Kind::Directory
+                && let Some(child) = rows.inode_of(level.directory, &level.last, entry)?
+            {
+                level.unseen = level.unseen.saturating_sub(child.usage().directories);
+                if child.has_subdirectories()
+                    || !permission::has_access(caller, &child, Access::READ_EXECUTE)
+                {
+                    level.pending.push(child.id);
+                }
+            }
+        }
+        level.pending.reverse();
+        Ok(())
+    }
+
+    /// `None`: the caller, who may list `directory`, may certainly list all below it.
+    fn level_for(&self, caller: &Caller, directory: &Inode) -> Result<Option<Level>, RowsError> {
+        let (unseen, tree) =
+            (directory.usage().directories.saturating_sub(1), &mut Committed(self.rows));
+        // A mark that allows a removal proves that no directory grants less than the top.
+        let mut mark = || match directory.snapshot() {
+            // The mark of its top includes all that were below.
+            Some(at) => Ok(self.snapshot(at)?.and_then(|snapshot| snapshot.differences)),
+            None if survey::position(tree)?.is_some() => Ok(None),
+            None => tree.differences_below(directory).map(Some),
+        };
+        let is_proven =
+            unseen == 0 || mark()?.is_some_and(|mark| mark.allow_removal(caller, directory));
+        Ok((!is_proven).then(|| Level {
+            directory: directory.id,
+            name: directory.name.to_string(),
+            pending: Vec::new(),
+            last: Vec::new(),
+            unseen,
+        }))
+    }
+}
