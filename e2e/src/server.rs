@@ -86,8 +86,8 @@ pub struct Server {
     config: ServerConfig,
     process: Option<Child>,
     frozen: bool,
-    /// The only core on which the process may run.
-    core: Option<u32>,
+    /// The command that starts the program.
+    wrapper: Vec<OsString>,
     admin: Client,
     // Dropped after the process, which uses it.
     disk: Option<Disk>,
@@ -130,7 +130,7 @@ impl Server {
         } else {
             None
         };
-        Ok(Self { config, process: None, frozen: false, core: None, admin, disk })
+        Ok(Self { config, process: None, frozen: false, wrapper: Vec::new(), admin, disk })
     }
 
     /// The server's name, which is its address as text.
@@ -225,8 +225,13 @@ impl Server {
         let status = std::fs::read_to_string("/proc/self/status")?;
         let list = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
         let first = list.and_then(|list| list.trim().split([',', '-']).next());
-        self.core = Some(first.context("the allowed cores are unknown")?.parse()?);
+        self.run_under(&format!("taskset -c {}", first.context("the allowed cores are unknown")?));
         Ok(())
+    }
+
+    /// Puts these words before the server's command, from the next start on.
+    pub fn run_under(&mut self, command: &str) {
+        self.wrapper = command.split(' ').map(Into::into).collect();
     }
 
     /// Tells the other servers to reach this one at another address, from the next start on.
@@ -254,9 +259,7 @@ impl Server {
         if let Some((soft, hard)) = self.config.open_files_limit {
             words.extend(["prlimit".into(), format!("--nofile={soft}:{hard}").into()]);
         }
-        if let Some(core) = self.core {
-            words.extend(["taskset", "-c", &core.to_string()].map(Into::into));
-        }
+        words.extend_from_slice(&self.wrapper);
         let program = self.config.programs.find("metaserver")?;
         words.push(program.clone().into());
         let mut command = Command::new(&words[0]);

@@ -31,6 +31,7 @@ mod object_stores;
 mod observers;
 mod power;
 mod read_leases;
+mod readiness;
 mod samples;
 mod security_problems;
 mod service_accounts;

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use metafs_config::Config;
 use metafs_consensus::KeyFile;
 use metafs_ports::Connections;
 use metafs_rpc::{RpcMetrics, RpcServer};
 use metafs_webhdfs::{Encryption, WebHdfsServer, WebMetrics, serve_with};
+use tokio::net::TcpListener;
 
 use crate::leader;
 use crate::lifecycle::run_error::RunError;
@@ -20,28 +22,48 @@ use crate::state::ServerState;
 use crate::system::listen::listen_for;
 use crate::system::tasks::Tasks;
 
+/// The ports for clients and DataNodes. Connections wait in them until [`open_frontends`].
+pub(crate) struct Listeners {
+    web: TcpListener,
+    https: Option<TcpListener>,
+    rpc: TcpListener,
+    datanodes: Option<TcpListener>,
+    outside_rpc: Option<TcpListener>,
+    outside_web: Option<TcpListener>,
+    connections: Arc<Connections>,
+}
+
+impl Listeners {
+    pub(crate) fn bind(config: &Config, connections: Arc<Connections>) -> Result<Self, RunError> {
+        let outside = config.external.as_ref();
+        let listen_outside = |port| listen_for("outside clients", (config.rpc.ip(), port).into());
+        Ok(Self {
+            web: listen_for("WebHDFS", config.web)?,
+            https: config.https.map(|at| listen_for("WebHDFS with TLS", at)).transpose()?,
+            rpc: listen_for("Hadoop RPC", config.rpc)?,
+            datanodes: config.datanodes.map(|at| listen_for("DataNodes", at)).transpose()?,
+            outside_rpc: outside.map(|ports| listen_outside(ports.rpc)).transpose()?,
+            outside_web: outside.map(|ports| listen_outside(ports.web)).transpose()?,
+            connections,
+        })
+    }
+}
+
 /// What the frontends need in the background goes to `tasks`.
 pub(crate) fn open_frontends(
     server: &Arc<ServerState>,
     node: &Arc<Replica>,
     key: Arc<KeyFile>,
     access: Access,
-    connections: Arc<Connections>,
+    listeners: Listeners,
     (web_metrics, rpc_metrics, observer_metrics): (WebMetrics, RpcMetrics, ObserverMetrics),
     tasks: &mut Tasks,
-) -> Result<Frontends, RunError> {
-    let config = server.config();
+) -> Frontends {
+    let (config, connections) = (server.config(), listeners.connections);
     let waiting_reads = ReadWaitQueue::new(node.applied(), observer_metrics);
     tasks.spawn("the queue of waiting reads", waiting_reads.clone().run());
 
-    let web_listener = listen_for("WebHDFS", config.web)?;
-    let https_listener = config.https.map(|at| listen_for("WebHDFS with TLS", at)).transpose()?;
-    let rpc_listener = listen_for("Hadoop RPC", config.rpc)?;
-    let datanode_listener = config.datanodes.map(|at| listen_for("DataNodes", at)).transpose()?;
     let outside = config.external.as_ref();
-    let listen_outside = |port| listen_for("outside clients", (config.rpc.ip(), port).into());
-    let outside_rpc = outside.map(|ports| listen_outside(ports.rpc)).transpose()?;
-    let outside_web = outside.map(|ports| listen_outside(ports.web)).transpose()?;
     if let Some(outside) = outside {
         tasks.spawn(
             "the external addresses",
@@ -75,16 +97,17 @@ pub(crate) fn open_frontends(
     let mut frontends = Frontends::default();
     // Members know only each other's port for WebHDFS, so that one accepts TLS too.
     let https_only = config.security.tls.as_ref().is_some_and(|tls| tls.https_only);
-    let https = https_listener.map(|listener| ("WebHDFS with TLS", listener, true));
-    let outside_web = outside_web.map(|listener| ("WebHDFS for outside", listener, https_only));
+    let https = listeners.https.map(|listener| ("WebHDFS with TLS", listener, true));
+    let outside_web =
+        listeners.outside_web.map(|listener| ("WebHDFS for outside", listener, https_only));
     for (name, listener, is_required) in
-        https.into_iter().chain(outside_web).chain([("WebHDFS", web_listener, https_only)])
+        https.into_iter().chain(outside_web).chain([("WebHDFS", listeners.web, https_only)])
     {
         let tls = server.peers().tls().map(|tls| Encryption { tls: tls.clone(), is_required });
         let port = serve_with(listener, connections.clone(), web.clone(), tls, frontends.closing());
         frontends.tasks.spawn(name, port);
     }
-    if let Some(listener) = datanode_listener {
+    if let Some(listener) = listeners.datanodes {
         let port = metafs_rpc::serve_datanodes(
             listener,
             connections.clone(),
@@ -93,12 +116,12 @@ pub(crate) fn open_frontends(
         );
         frontends.tasks.spawn("the port for DataNodes", port);
     }
-    if let Some(listener) = outside_rpc {
+    if let Some(listener) = listeners.outside_rpc {
         let port =
             metafs_rpc::serve(listener, connections.clone(), rpc.clone(), frontends.closing());
         frontends.tasks.spawn("Hadoop RPC for outside", port);
     }
-    let rpc = metafs_rpc::serve(rpc_listener, connections, rpc, frontends.closing());
+    let rpc = metafs_rpc::serve(listeners.rpc, connections, rpc, frontends.closing());
     frontends.tasks.spawn("Hadoop RPC", rpc);
-    Ok(frontends)
+    frontends
 }

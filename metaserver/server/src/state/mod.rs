@@ -229,6 +229,9 @@ impl ServerState {
     }
 
     /// Sets the Raft node. Only the first call has an effect.
+    ///
+    /// From now on the probe, the status and the metrics can say that the server is ready. So its
+    /// ports for clients must listen already, or it must be stopped.
     pub fn set_node(&self, node: Arc<Replica>) {
         let _ = self.node.set(node);
     }

@@ -25,7 +25,8 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::admin;
-use crate::lifecycle::run::{process_metrics, stop_signal, wait_for};
+use crate::lifecycle::metrics::process_metrics;
+use crate::lifecycle::signals::{stop_signal, wait_for};
 use crate::state::certificates::Certificates;
 use crate::state::peers::Peers;
 use crate::system::listen::listen_for;

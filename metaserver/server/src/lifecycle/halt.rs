@@ -1,0 +1,74 @@
+//! Runs a server whose volume is too damaged for Raft.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metafs_consensus::KeyFile;
+use metafs_ports::Connections;
+use metafs_store::CacheSizes;
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+
+use super::run_error::RunError;
+use super::shutdown::Frontends;
+use super::signals::{restart_if_asked, wait_for};
+use crate::damage::halted::Halted;
+use crate::damage::mode::Mode;
+use crate::damage::salvage;
+use crate::security;
+use crate::serving::frontends::{Listeners, open_frontends};
+use crate::state::ServerState;
+use crate::system::tasks::Tasks;
+
+/// Opens the volume without Raft.
+pub(super) fn halt(server: &ServerState, reason: &str) -> Result<(), RunError> {
+    tracing::error!(reason, "halted");
+    server.set_stopped(Some(reason.to_owned()));
+    // This blocks no task, because `serve` has a thread of its own.
+    let _ = server.halted().set(Halted::open(&server.config().data_dir, reason.to_owned())?);
+    Ok(())
+}
+
+/// Answers reads on a halted server, for as long as it seems to be the only member.
+pub(super) async fn serve_salvage(
+    server: &Arc<ServerState>,
+    raft: TcpListener,
+    key: Arc<KeyFile>,
+    connections: Arc<Connections>,
+    caches: CacheSizes,
+    stopping: impl Future<Output = ()>,
+) -> anyhow::Result<()> {
+    let Some(node) = salvage::start(server, key.clone(), caches).await? else { return Ok(()) };
+    let (mut tasks, mut frontends) = (Tasks::default(), Frontends::default());
+    let serving = async {
+        // Another member would call within this time.
+        tokio::time::sleep(Duration::from_millis(server.config().timings.election_max_ms)).await;
+        let access = security::start(server, key.clone(), &mut tasks).await;
+        let listeners = Listeners::bind(server.config(), connections)?;
+        frontends =
+            open_frontends(server, &node, key, access, listeners, Default::default(), &mut tasks);
+        anyhow::bail!(node.fatal().await)
+    };
+    let outcome = tokio::select! {
+        biased;
+        () = stopping => Ok(()),
+        () = salvage::called_by_member(&raft) => Ok(()),
+        failure = serving => failure,
+    };
+    frontends.close().await;
+    node.shutdown(false).await;
+    outcome
+}
+
+/// Serves only the `ports`, until the server is asked to stop or gets new files.
+pub(super) async fn stay_halted(
+    server: &ServerState,
+    stopping: watch::Receiver<bool>,
+    mut ports: Tasks,
+) -> Result<Option<Mode>, RunError> {
+    tokio::select! {
+        biased;
+        () = wait_for(stopping) => Ok(restart_if_asked(server, ports).await),
+        reason = ports.join_any() => Err(RunError::Fatal(reason)),
+    }
+}

@@ -1,0 +1,101 @@
+//! Watches a running server until it must stop.
+
+use tokio::sync::watch;
+
+use super::run_error::RunError;
+use super::shutdown::{self, Frontends};
+use super::signals::{restart_if_asked, wait_for};
+use super::space::disk_full;
+use crate::damage::mode::{Mode, is_damage};
+use crate::replica::Replica;
+use crate::state::ServerState;
+use crate::system::tasks::Tasks;
+
+/// Waits for the end of a server with a node, and shuts that down. Returns the mode in which it
+/// must start again, if it must.
+pub(super) async fn run_node(
+    server: &ServerState,
+    node: &Replica,
+    mode: &Mode,
+    stopping: watch::Receiver<bool>,
+    [mut tasks, mut ports]: [Tasks; 2],
+    frontends: &mut Frontends,
+) -> Result<Option<Mode>, RunError> {
+    let failure = async {
+        tokio::select! {
+            biased;
+            reason = node.fatal() => reason.to_string(),
+            reason = disk_full(server) => reason,
+        }
+    };
+    let outcome =
+        run_until_end(wait_for(stopping), failure, [&mut tasks, &mut ports, &mut frontends.tasks])
+            .await;
+    if let Err(error) = &outcome {
+        server.set_stopped(Some(error.to_string()));
+    }
+    let is_planned = outcome.is_ok() && !server.restart().is_cancelled();
+    let may_transfer = !is_planned || shutdown::drain(server, node, frontends).await;
+    drop(tasks);
+    if server.restart().is_cancelled() {
+        node.shutdown(false).await;
+        return Ok(restart_if_asked(server, ports).await);
+    }
+    if let Some(damage) = node.fatal_reason().filter(|reason| is_damage(reason)) {
+        let has_withdrawn = node.shutdown_damaged().await.unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot withdraw the commands that were not applied");
+            false
+        });
+        return Ok(Some(if has_withdrawn { Mode::Retrying } else { mode.after_damage(damage) }));
+    }
+    node.shutdown(may_transfer).await;
+    outcome.map(|()| None)
+}
+
+/// Waits until the server is asked to stop, or must stop because of a failure. The end of a task is
+/// a failure too.
+async fn run_until_end(
+    stopping: impl Future<Output = ()>,
+    failure: impl Future<Output = String>,
+    [tasks, ports, frontends]: [&mut Tasks; 3],
+) -> Result<(), RunError> {
+    // The order matters: ports end when the server is asked to stop, and tasks when the node fails.
+    let reason = tokio::select! {
+        biased;
+        () = stopping => return Ok(()),
+        reason = failure => reason,
+        reason = tasks.join_any() => reason,
+        reason = ports.join_any() => reason,
+        reason = frontends.join_any() => reason,
+    };
+    Err(RunError::Fatal(reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_panic_in_any_task_stops_the_server() {
+        for position in 0..3 {
+            let mut groups = [(); 3].map(|()| Tasks::default());
+            for group in &mut groups {
+                group.spawn("another task", pending());
+            }
+            groups[position].spawn("housekeeping", async { panic!("no disk") });
+            let ended = run_until_end(pending(), pending(), groups.each_mut()).await;
+            let reason = ended.expect_err("it must stop").to_string();
+            assert_eq!(reason, "stopped serving: housekeeping panicked: no disk");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_server_that_is_asked_to_stop_reports_no_failure() {
+        let mut groups = [(); 3].map(|()| Tasks::default());
+        groups[1].spawn("a port", async {});
+        tokio::task::yield_now().await;
+        run_until_end(ready(()), ready("a failure".into()), groups.each_mut()).await.unwrap();
+    }
+}
