@@ -46,38 +46,6 @@ junit_selectors() {
   done
 }
 
-# junit_cases LABEL: prints "ok LABEL CLASS.TEST", "FAILED LABEL CLASS.TEST: REASON" or
-# "skipped ..." for each test in JUnit's reports, and each class's counts to standard error.
-junit_cases() {
-  awk -v label="$1" '
-    function attribute(name) {
-      if (!match($0, " " name "=\"[^\"]*")) return ""
-      return substr($0, RSTART + length(name) + 3, RLENGTH - length(name) - 3)
-    }
-    /<testcase / {
-      class = attribute("classname")
-      sub("^.*[.]", "", class)
-      outcome = "ok"
-      test = class "." attribute("name")
-      sub("[$].*", "", class)
-      if (!(class in seconds)) classes[++total] = class
-      seconds[class] += attribute("time")
-    }
-    /<skipped/ { outcome = "skipped" }
-    /<(failure|error)[ >\/]/ && outcome != "FAILED" {
-      outcome = "FAILED"
-      test = test ": " substr(attribute("type") " " attribute("message"), 1, 300)
-    }
-    /<\/testcase>/ { print outcome, label, test; count[class, outcome]++ }
-    END {
-      for (i = 1; i <= total; i++) {
-        class = classes[i]
-        printf "%13d ok %3d failed %3d skipped   %s (%.1f s)\n", count[class, "ok"],
-          count[class, "FAILED"], count[class, "skipped"], class, seconds[class] >"/dev/stderr"
-      }
-    }' "$WORK"/reports/TEST-*.xml
-}
-
 # junit LABEL [CLASS[.TEST]...]: runs the compiled tests, and counts each as a check.
 junit() {
   local start=$EPOCHREALTIME status=0
@@ -87,7 +55,8 @@ junit() {
     org.junit.platform.console.ConsoleLauncher execute @selectors --fail-if-no-tests \
     --disable-banner --disable-ansi-colors --details=testfeed --reports-dir=reports \
     </dev/null >"$WORK/junit.log" 2>"$WORK/hadoop.log" || status=$?
-  junit_cases "$1" >"$WORK/cases" || status=$?
+  "$PROGRAM_DIR/metafs-test" junit "$1" "$WORK"/reports/TEST-*.xml >"$WORK/cases" || status=$?
+  cut -d . -f 1 "$WORK/cases" | sort | uniq -c >&2
   sed '/^skipped/d' "$WORK/cases" >>"$RESULTS"
   if grep -q '^FAILED' "$WORK/cases"; then
     sed -n '/^Failures (/,+200s/^/           | /p' "$WORK/junit.log" | cut -c -2000 >&2

@@ -6,7 +6,7 @@
 source "$LIB/checks.sh"
 
 mkdir -p "$CACHE"
-WORK=$(mktemp -d "${METAFS_DATA_DIR:-$CACHE}/suite.XXXXXX")
+WORK=$(mktemp -d "${METAFS_DATA_DIR:-${METAFS_EVIDENCE:-$CACHE}}/suite.XXXXXX")
 PROGRAM_DIR=$(realpath -m "${METAFS_BIN_DIR:-$BINARIES}")
 STARTER=$PROGRAM_DIR/metafs-cluster
 export HADOOP_SCRIPT=$E2E/clients/hadoop METAFS_CLUSTER=$WORK HADOOP_USER_NAME=hdfs
@@ -24,7 +24,7 @@ clean_suite() {
     cp "$WORK"/*.log "$METAFS_RPC_KEEP"
   fi
   if $KEEP_WORK; then return 0; fi
-  if (($(failed_here) == 0)); then
+  if (($(failed_here) == 0 && EXIT_STATUS == 0)); then
     rm -rf "$WORK"
   else
     find "$WORK" -type f -size +10M ! -name '*log' -delete

@@ -6,13 +6,26 @@
 RESULTS=${METAFS_E2E_RESULTS:-}
 [[ -n $RESULTS ]] || RESULTS=$(mktemp)
 
+# A script may define the function `save_evidence DIRECTORY`, which runs at its first failure.
+keep_evidence() {
+  local dir=${METAFS_EVIDENCE:-$CACHE/logs}/failure-$$
+  if [[ -e $dir ]] || ! declare -F save_evidence >/dev/null; then return 0; fi
+  mkdir -p "$dir"
+  save_evidence "$dir" >"$dir/saving.log" 2>&1 || true
+  log "the state at this failure is in $dir"
+}
+
+EXIT_STATUS=0
 # A script may define the function `cleanup`, which then runs when the script ends. All of its
 # commands run, even if one fails.
 end_checks() {
+  EXIT_STATUS=$?
+  if ((EXIT_STATUS != 0)); then keep_evidence; fi
   if declare -F cleanup >/dev/null; then cleanup >/dev/null 2>&1 || true; fi
   [[ -n ${METAFS_E2E_RESULTS:-} ]] || rm -f "$RESULTS"
 }
 trap end_checks EXIT
+trap 'exit 143' TERM
 # A command outside of a check ends the script if it fails.
 trap 'log "${BASH_SOURCE[0]##*/}, line $LINENO failed: $BASH_COMMAND"' ERR
 
@@ -26,6 +39,7 @@ EARLIER_FAILURES=$(failed)
 record() {
   printf '%s %s\n' "$1" "$2" >>"$RESULTS"
   printf '%s   %-6s %s (%s s)\n' "$(date +%H:%M:%S)" "$1" "$2" "$3" >&2
+  if [[ $1 == FAILED ]]; then keep_evidence; fi
 }
 
 # check NAME COMMAND...: runs the command and counts it. The command fails at its first failing
@@ -41,7 +55,6 @@ check() {
   else
     record FAILED "$name" "$(seconds_since "$start")"
     tail -n 30 "$output" | sed 's/^/           | /' >&2
-    keep_failure "$name" "$output"
   fi
   rm -f "$output"
 }

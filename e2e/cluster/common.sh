@@ -85,11 +85,6 @@ with_progress() {
   return "$status"
 }
 
-# keep_failure NAME FILE: e2e/test repeats the end of the file when it ends, as long logs get cut.
-keep_failure() {
-  { echo "$1:" && tail -n 12 "$2" | sed 's/^/  | /'; } >>"${METAFS_E2E_FAILURES:-/dev/null}"
-}
-
 # step NAME COMMAND...: runs the command with its output in a log file, and logs how long it
 # took. Shows the end of the log file if the command fails.
 step() {
@@ -102,7 +97,6 @@ step() {
   if ((status != 0)); then
     log "$name: FAILED after $(seconds_since "$start") s; the end of $output:"
     tail -n 40 "$output" >&2
-    keep_failure "$name" "$output"
     return "$status"
   fi
   log "$name: $(seconds_since "$start") s"

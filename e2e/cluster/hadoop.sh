@@ -11,9 +11,11 @@ JAVA_MODULES=java.se,jdk.unsupported,jdk.security.auth,jdk.crypto.ec,jdk.naming.
 JAVA_MODULES+=,java.smartcardio,jdk.security.jgss,jdk.crypto.cryptoki
 
 packages_java() {
-  command -v mvn >/dev/null || apt_install maven
-  [[ -d $(java_home)/jmods ]] || apt_install openjdk-17-jdk-headless
+  if ! has_jdk && has_apt; then apt_install default-jdk-headless maven; fi
+  has_jdk || die "please install JDK 17 or newer, and Maven"
+  need_tools mvn=maven
 }
+has_jdk() { [[ $(javac -version 2>&1) =~ javac\ ([0-9]+) ]] && ((BASH_REMATCH[1] >= 17)); }
 
 java_home() {
   local program
@@ -35,6 +37,7 @@ fetch_hadoop_jars() {
 make_java_runtime() {
   local list=$HADOOP_DIR/java/modules
   [[ -f $list && $(<"$list") == "$JAVA_MODULES" ]] && return 0
+  [[ -d $(java_home)/jmods ]] || apt_install openjdk-17-jdk-headless
   rm -rf "$HADOOP_DIR/java.new"
   jlink --add-modules "$JAVA_MODULES" --strip-java-debug-attributes --no-man-pages \
     --no-header-files --output "$HADOOP_DIR/java.new"

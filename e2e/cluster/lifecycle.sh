@@ -38,26 +38,6 @@ stop_cluster() {
   rm -rf --one-file-system "$RUN"
 }
 
-# start_preparation PART...: runs e2e/cluster/prepare in the background, so that downloads
-# and Go builds use the time in which cargo compiles on one core.
-start_preparation() {
-  # In a session of its own, so that stop_preparation reaches all its processes.
-  setsid "$LIB/prepare" "$@" </dev/null >&2 &
-  PREPARATION=$!
-}
-
-# finish_preparation: waits for it. Its status is that of e2e/cluster/prepare.
-finish_preparation() {
-  local status=0
-  wait "$PREPARATION" || status=$?
-  PREPARATION=
-  return "$status"
-}
-
-stop_preparation() {
-  [[ -z ${PREPARATION:-} ]] || kill -TERM -- "-$PREPARATION" 2>/dev/null || true
-}
-
 compile_project() {
   step "$ROCKSDB_STEP" build_rocksdb
   step "the project's programs" build_programs

@@ -6,8 +6,11 @@ PROGRAMS=(metaserver metactl metafs-operator)
 TABLESTORE_PROGRAMS=(tablestore-emulator)
 # metafs-tree generates the files that 87-tablestore.sh imports.
 IMAGE_PROGRAMS=("${PROGRAMS[@]}" "${TABLESTORE_PROGRAMS[@]}" metafs-tree)
-# The development profile is optimised (docs/adr/0001-one-build-profile.md).
-BINARIES=$CARGO_TARGET_DIR/debug
+# select_profile dev|fast: "dev" is optimised (docs/adr/0001-one-build-profile.md).
+select_profile() {
+  PROFILE=$1 BINARIES=$CARGO_TARGET_DIR/${1/#dev/debug}
+}
+select_profile "${METAFS_PROFILE:-dev}"
 UNOPTIMISED_BENCHMARKS=(--config profile.dev.package.metafs-bench.opt-level=0)
 # The compiler's allocator uses huge pages, which saves a few percent of its time.
 if grep -qsF '[madvise]' /sys/kernel/mm/transparent_hugepage/enabled; then
@@ -20,15 +23,12 @@ ROCKSDB_VERSION=$(awk '/^name = "librocksdb-sys"$/ { getline; gsub(/"/, "", $3);
   "$REPO/Cargo.lock")
 export ROCKSDB_LIB_DIR=$CACHE/rocksdb-$ROCKSDB_VERSION ROCKSDB_STATIC=1
 ROCKSDB_FROM=source
-# conda-forge's build needs the static library of Snappy.
-if from_conda && [[ ${METAFS_ROCKSDB_FROM:-} != source ]] &&
-  { has_apt || [[ -f $(c++ -print-file-name=libsnappy.a 2>/dev/null) ]]; }; then
+if from_conda && [[ ${METAFS_ROCKSDB_FROM:-} != source ]]; then
   ROCKSDB_FROM=conda-forge ROCKSDB_LIB_DIR+=-conda
 fi
 ROCKSDB_STEP="RocksDB ${ROCKSDB_VERSION#*+} from $ROCKSDB_FROM"
 
 download_rocksdb() {
-  if has_apt; then apt_install libsnappy-dev; fi
   "$REPO/metaserver/rocksdb/download" "$ROCKSDB_LIB_DIR" "${ROCKSDB_VERSION#*+}"
 }
 
@@ -49,35 +49,49 @@ check_dependencies() {
     cargo deny --locked --offline check licenses bans sources
 }
 
-# build_programs: compiles the programs of the images. With --workspace, the features are those of
-# `cargo test` and `cargo clippy`, and the dependencies are compiled once.
-build_programs() {
-  with_source_times cargo build --locked --workspace "${IMAGE_PROGRAMS[@]/#/--bin=}"
+# in_workspace SUBCOMMAND ARGUMENT...: cargo. With --workspace, all builds have the same features,
+# and the dependencies are compiled once.
+in_workspace() {
+  RUSTC_WRAPPER=${RUSTC_WRAPPER:-$E2E/cluster/rustc-for-tests} \
+    cargo "$1" --locked --workspace --profile "$PROFILE" "${@:2}"
 }
+cargo_build() { with_source_times in_workspace build "$@"; }
+cargo_test() { in_workspace test --no-fail-fast "${UNOPTIMISED_BENCHMARKS[@]}" "$@"; }
 
-cargo_for_tests() {
-  RUSTC_WRAPPER=${RUSTC_WRAPPER:-$E2E/cluster/rustc-for-tests} with_source_times cargo "$@"
-}
+# build_programs: the programs of the images.
+build_programs() { cargo_build "${IMAGE_PROGRAMS[@]/#/--bin=}"; }
 
 # build_benchmarks: all programs.
-build_benchmarks() { cargo_for_tests build --locked --workspace --bins; }
+build_benchmarks() { cargo_build --bins; }
 
 # build_all_programs [TARGET...]: the same, but the benchmarks are not optimised. The tests only
 # read their help.
-build_all_programs() {
-  cargo_for_tests build --locked --workspace --bins "${UNOPTIMISED_BENCHMARKS[@]}" "$@"
-}
+build_all_programs() { cargo_build --bins "${UNOPTIMISED_BENCHMARKS[@]}" "$@"; }
 
-build_tests() { cargo_for_tests test --locked --workspace --no-run "$@"; }
+# exec_runner ARGUMENT...: builds and runs e2e/runner.
+exec_runner() {
+  need_rust
+  need_tools cc=build-essential
+  local runner=$CARGO_TARGET_DIR/fast/metafs-test quiet=--quiet name
+  [[ -x $runner ]] || quiet=''
+  PROFILE=fast cargo_build --bin=metafs-test $quiet
+  # The runner works in the root of the checkout.
+  for name in METAFS_{BIN_DIR,OLD_BIN_DIR,DATA_DIR}; do
+    if [[ -n ${!name:-} ]]; then export "$name=$(realpath -m "${!name}")"; fi
+  done
+  cd "$REPO" || exit
+  METAFS_LOGS=$CACHE/logs exec "$runner" "$@"
+}
 
 # run_clippy: fails if Clippy has warned while rustc-for-tests compiled. Cargo keeps the warnings.
 run_clippy() {
   local warnings
+  cargo clippy --version
   if [[ -n ${RUSTC_WRAPPER:-}${METAFS_FULL:-} ]]; then
     with_source_times cargo clippy --locked --workspace --all-targets -- -D warnings
     return
   fi
-  warnings=$({ build_all_programs --message-format=json && build_tests --message-format=json; } |
+  warnings=$(build_all_programs --tests --message-format=json |
     jq -r 'select(.reason == "compiler-message").message.rendered') || return
   printf %s "$warnings"
   [[ -z $warnings ]]

@@ -17,7 +17,7 @@ source_states() {
     echo "$digest${places[$file]:-} ${times[$file]:-0} $file"
   done | sort
 }
-sources() { find Cargo.toml crds metaserver operator e2e/{src,tests,bench} -type f "$@"; }
+sources() { find Cargo.toml crds metaserver operator e2e/{src,tests,bench,runner} -type f "$@"; }
 
 # builds_digest: changes whenever Cargo compiles a part of the project.
 builds_digest() {

@@ -4,6 +4,12 @@
 
 has_apt() { command -v apt-get >/dev/null; }
 
+# one_at_a_time LOCK COMMAND...: runs the command in a subshell, for suites that run side by side.
+one_at_a_time() {
+  mkdir -p "$CACHE"
+  (flock 8 && "${@:2}") 8>"$CACHE/$1.lock"
+}
+
 # apt_install PACKAGE...: installs the missing ones. Needs root or sudo only if one is missing.
 apt_install() {
   local missing=() package
@@ -15,19 +21,16 @@ apt_install() {
   has_apt || die "please install what these packages of Debian have: ${missing[*]}"
   if [[ $(id -u) != 0 ]]; then
     echo "installing ${missing[*]} with sudo" >&2
+    # A suite runs in the background, where sudo cannot ask for a password.
     if command -v sudo >/dev/null &&
-      sudo -p "Password of %p, to install ${missing[*]}: " \
+      sudo ${METAFS_EVIDENCE:+-n} -p "Password of %p, to install ${missing[*]}: " \
         bash -c "$(declare -f install_packages)"'; install_packages "$@"' - "${missing[@]}"; then
       return 0
     fi
     die "please run as root: apt-get install ${missing[*]}"
   fi
-  mkdir -p "$CACHE"
-  (
-    # One at a time: policy-rc.d is shared.
-    flock 8
-    install_packages "${missing[@]}"
-  ) 8>"$CACHE/apt.lock"
+  # policy-rc.d is shared.
+  one_at_a_time apt install_packages "${missing[@]}"
 }
 
 # install_packages PACKAGE...: for apt_install, which runs it in a shell of its own.
@@ -60,18 +63,31 @@ has_rust() {
   command -v cargo >/dev/null && printf 'cargo %s\n%s\n' "$1" "$(cargo --version)" | sort -CV
 }
 
-# packages_compile: what Cargo needs. On other systems than Debian's, it names what is missing.
+# need_tools TOOL=PACKAGE...: installs Debian's package for each missing tool, or names them all.
+need_tools() {
+  local pair missing=()
+  for pair in "$@"; do has_tool "${pair%=*}" || missing+=("$pair"); done
+  if ((${#missing[@]} == 0)); then return 0; fi
+  has_apt || die "please install: ${missing[*]%=*}"
+  apt_install "${missing[@]#*=}"
+}
+has_tool() {
+  if [[ $1 != libclang ]]; then type -P "$1" >/dev/null && return 0 || return 1; fi
+  [[ -n ${LIBCLANG_PATH:-} || -n $(find /usr/{,local/}lib{,64}/ -maxdepth 4 \
+    -name 'libclang*.so*' ! -name 'libclang-cpp*' ! -name 'libclang_rt*' -print -quit 2>/dev/null) ]]
+}
+
+# What the tests of e2e/test --local start.
+# shellcheck disable=SC2034
+TEST_TOOLS=(openssl=openssl tar=tar gzip=gzip {prlimit,flock}=util-linux)
+
+# packages_compile [TOOL=PACKAGE...]: what Cargo needs, and these.
 packages_compile() {
-  if has_apt; then
-    apt_install build-essential clang libclang-dev curl ca-certificates
-  elif ! type -P c++ clang make curl >/dev/null; then
-    die "please install a C++ compiler, clang with libclang, make and curl"
-  fi
+  need_tools {c++,make}=build-essential clang=clang libclang=libclang-dev curl=curl "$@"
 }
 # iproute2 is for the tests with servers on this machine.
 packages_build() {
-  packages_compile
-  apt_install pkg-config jq openssl iproute2
+  packages_compile pkg-config=pkg-config jq=jq openssl=openssl ip=iproute2
 }
 packages_control_plane() { apt_install etcd-server openssl jq curl; }
 packages_nodes() {
@@ -88,6 +104,9 @@ python_environment() {
   version=$(python3 -c 'import sys; print("%d.%d" % sys.version_info[:2])')
   name=python-$version-$(printf '%s\n' "$@" | sha256sum | cut -c 1-12)
   ENVIRONMENT=$CACHE/$name
+  [[ -e $ENVIRONMENT/complete ]] || one_at_a_time "$name" make_environment "$@"
+}
+make_environment() {
   if [[ -e $ENVIRONMENT/complete ]]; then return 0; fi
   # An environment cannot be made elsewhere and moved, so a file marks a complete one.
   rm -rf "$ENVIRONMENT"

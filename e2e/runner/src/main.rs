@@ -1,0 +1,172 @@
+//! Runs the suites and campaigns of `e2e/suites.yaml`. `e2e/test` and `e2e/soak` build this
+//! program, and start it in the root of the checkout.
+
+mod plan;
+mod process;
+mod report;
+mod results;
+mod run;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use std::os::unix::process::CommandExt as _;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::{Context as _, bail, ensure};
+use clap::{Args, Parser};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
+
+use crate::plan::{Choice, State};
+use crate::run::Run;
+use crate::table::Table;
+
+const SOAK_HELP: &str = "
+A campaign injects faults for N minutes (default 10), and checks every answer that clients get. It
+draws a new seed and prints it; the same seed repeats the faults. The exit status is 0 if it passed.
+\"all\" runs a short form of each. docs/internals/testing.md explains them, and what they need.
+
+METAFS_BIN_DIR names a directory with compiled programs. Without it, they are built.
+METAFS_OLD_BIN_DIR does the same for the last release, from which the upgrades start.";
+
+#[derive(Parser)]
+#[command(bin_name = "e2e")]
+enum Program {
+    /// Runs suites of tests; without an option, all that CI runs, which needs root and Debian 12
+    #[command(override_usage = "e2e/test [OPTIONS] [SUITE]... [-- ARGUMENTS...]")]
+    Test(Test),
+    /// Runs a campaign
+    #[command(disable_help_flag = true)]
+    Soak {
+        #[arg(allow_hyphen_values = true)]
+        words: Vec<String>,
+    },
+    /// Prints a line for each test in reports of JUnit
+    Junit { label: String, reports: Vec<PathBuf> },
+}
+
+#[derive(Args, Default)]
+struct Test {
+    #[command(flatten)]
+    choice: Choice,
+    /// Tests optimised programs, which take much longer to compile
+    #[arg(long)]
+    optimised: bool,
+    /// Does not stop the Kubernetes that the tests have started
+    #[arg(long)]
+    keep: bool,
+    /// The seed of random inputs and faults
+    #[arg(long, default_value_t = 1)]
+    seed: u32,
+    /// Only lists the suites
+    #[arg(long)]
+    list: bool,
+    /// For the one named suite, such as a part of the names of its tests
+    #[arg(last = true)]
+    arguments: Vec<String>,
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> ExitCode {
+    let outcome = match Program::parse() {
+        Program::Test(options) => test(options).await,
+        Program::Soak { words } => soak(&words).await,
+        Program::Junit { label, reports } => junit(&label, &reports),
+    };
+    outcome.unwrap_or_else(|error| {
+        eprintln!("error: {error:#}");
+        ExitCode::from(2)
+    })
+}
+
+async fn test(options: Test) -> anyhow::Result<ExitCode> {
+    let Test { choice, optimised, keep, seed, list, arguments } = options;
+    let root = std::env::current_dir()?;
+    let mut table = Table::read(&root)?;
+    table.add_short_campaigns(true);
+    let rows = choice.select(&table.suites)?;
+    if list {
+        print!("{}", report::list(&rows));
+        return Ok(ExitCode::SUCCESS);
+    }
+    if !arguments.is_empty() {
+        let [name] = &choice.names[..] else { bail!("arguments after -- need one named suite") };
+        let takes_some = rows.iter().any(|row| row.name == *name && row.run.contains("\"$@\""));
+        ensure!(takes_some, "the suite {name} takes no arguments");
+    }
+    let all_logs = std::env::var_os("METAFS_LOGS").context("run this program through e2e/test")?;
+    std::fs::create_dir_all(&all_logs)?;
+    let logs = tempfile::TempDir::with_prefix_in("run-", all_logs)?.keep();
+    println!("The output of each suite goes to {}, and stays after a failure.", logs.display());
+    let is_lenient = choice.local && std::env::var_os("CI").is_none();
+    let named = choice.names.first().cloned();
+    let run = Run { root, logs, seed, full: choice.full, keep, is_lenient, named, arguments };
+    let interrupted = interruption()?;
+    let (states, outcomes) = run.all(&rows, interrupted.clone()).await?;
+
+    let mut others = table.suites;
+    others.retain(|other| choice.names.is_empty() && rows.iter().all(|row| row.name != other.name));
+    print!("{}{}", report::times(&rows, &outcomes), report::left_out(&rows, &states, &others));
+    for at in (0..rows.len()).filter(|at| states[*at] == State::Failed) {
+        print!("{}", report::failure(&run, &rows[at], &outcomes[at].results, optimised));
+    }
+    let passed: usize = outcomes.iter().map(|outcome| outcome.results.passed).sum();
+    let failed: usize = outcomes.iter().map(|outcome| outcome.results.failed.len()).sum();
+    println!("\n{passed} passed, {failed} failed");
+    if failed > 0 || *interrupted.borrow() {
+        return Ok(ExitCode::FAILURE);
+    }
+    // Logs that stay are no failure of the tests.
+    let _ = std::fs::remove_dir_all(&run.logs);
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn soak(words: &[String]) -> anyhow::Result<ExitCode> {
+    let root = Path::new(".");
+    let mut table = Table::read(root)?;
+    match Vec::from_iter(words.iter().map(String::as_str))[..] {
+        [] | ["-h" | "--help"] => {
+            println!("usage: e2e/soak all [--no-kubernetes]");
+            for campaign in &table.campaigns {
+                println!("       e2e/soak {} {}", campaign.name, campaign.options);
+            }
+            println!("{SOAK_HELP}");
+            Ok(ExitCode::from(if words.is_empty() { 2 } else { 0 }))
+        }
+        ["all"] | ["all", "--no-kubernetes"] => {
+            let names = table.add_short_campaigns(words.len() == 1);
+            let choice = Choice { names, ..Choice::default() };
+            test(Test { choice, optimised: true, seed: 1, ..Test::default() }).await
+        }
+        ["all", ..] => bail!("usage: e2e/soak all [--no-kubernetes]"),
+        [name, ..] => {
+            let campaign = table.campaigns.iter().find(|campaign| campaign.name == name);
+            let missing = || format!("there is no campaign {name}; e2e/soak --help lists all");
+            let script = &campaign.with_context(missing)?.run;
+            Err(process::shell(root, script, &words[1..]).exec().into())
+        }
+    }
+}
+
+fn junit(label: &str, reports: &[PathBuf]) -> anyhow::Result<ExitCode> {
+    for path in reports {
+        let report = std::fs::read(path).with_context(|| path.display().to_string())?;
+        print!("{}", results::from_junit(label, &String::from_utf8_lossy(&report))?);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Returns a channel that becomes true on SIGINT, SIGTERM or SIGHUP.
+fn interruption() -> anyhow::Result<watch::Receiver<bool>> {
+    let (interrupt, interrupted) = watch::channel(false);
+    for kind in [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()] {
+        let (mut signal, interrupt) = (signal(kind)?, interrupt.clone());
+        tokio::spawn(async move {
+            signal.recv().await;
+            interrupt.send_replace(true);
+        });
+    }
+    Ok(interrupted)
+}

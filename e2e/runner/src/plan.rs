@@ -1,0 +1,102 @@
+//! Decides which rows run, and when.
+
+use anyhow::ensure;
+use clap::Args;
+
+use crate::table::{Row, Tier, depends_on};
+
+/// The step that all suites on Kubernetes need.
+const KUBERNETES: &str = "kubernetes";
+
+#[derive(Args, Debug, Default)]
+pub struct Choice {
+    /// The tests that need no root: cargo's, real servers, and with Java Hadoop's client
+    #[arg(long, group = "part")]
+    pub local: bool,
+    /// All that --local leaves out
+    #[arg(long, group = "part")]
+    pub skip_local: bool,
+    /// The checks that need no compiled product: format, scripts, words, dependencies
+    #[arg(long, group = "part")]
+    pub quick: bool,
+    /// All that needs no Kubernetes nodes
+    #[arg(long, group = "part")]
+    pub unit: bool,
+    /// The tests on a Kubernetes of three nodes; on your own with KUBECONFIG and METAFS_IMAGE
+    #[arg(long, group = "part")]
+    pub k8s: bool,
+    /// Adds the suites of the tier "full", and runs the long forms on optimised programs
+    #[arg(long)]
+    pub full: bool,
+    /// Only these suites, and the steps that they need
+    #[arg(value_name = "SUITE")]
+    pub names: Vec<String>,
+}
+
+impl Choice {
+    /// The chosen rows and those that they need, in the order of the table.
+    pub fn select(&self, rows: &[Row]) -> anyhow::Result<Vec<Row>> {
+        for name in &self.names {
+            let exists = rows.iter().any(|row| row.name == *name);
+            ensure!(exists, "there is no suite {name}; e2e/test --full --list shows all");
+        }
+        let chosen = Vec::from_iter(rows.iter().filter(|row| self.includes(rows, row)));
+        let is_needed = |row: &&Row| {
+            chosen.iter().any(|it| it.name == row.name || depends_on(rows, it, &row.name))
+        };
+        Ok(rows.iter().filter(is_needed).cloned().collect())
+    }
+
+    fn includes(&self, rows: &[Row], row: &Row) -> bool {
+        match row.tier {
+            _ if !self.names.is_empty() => self.names.contains(&row.name),
+            None => false,
+            Some(Tier::Full) if !self.full => false,
+            Some(tier) if self.local || self.skip_local => (tier == Tier::Local) == self.local,
+            Some(tier) if self.quick => tier == Tier::Quick,
+            Some(_) if self.unit || self.k8s => depends_on(rows, row, KUBERNETES) == self.k8s,
+            Some(_) => true,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum State {
+    Waiting,
+    Running,
+    Passed,
+    Failed,
+    /// With the reason.
+    LeftOut(String),
+}
+
+impl State {
+    fn is_over(&self) -> bool {
+        !matches!(self, Self::Waiting | Self::Running)
+    }
+}
+
+/// The first waiting row that can start or never will, with its new state.
+pub fn next(rows: &[Row], states: &[State]) -> Option<(usize, State)> {
+    (0..rows.len()).filter(|at| states[*at] == State::Waiting).find_map(|at| {
+        let (row, mut must_wait) = (&rows[at], false);
+        for (above, state) in rows[..at].iter().zip(states) {
+            let is_needed = row.needs.contains(&above.name);
+            let shares_lane = row.lane.is_none() || above.lane.is_none() || row.lane == above.lane;
+            match state {
+                State::LeftOut(_) if is_needed => return Some((at, state.clone())),
+                State::Failed if is_needed => {
+                    return Some((at, State::LeftOut(format!("\"{}\" has failed", above.name))));
+                }
+                _ => must_wait |= (is_needed || shares_lane) && !state.is_over(),
+            }
+        }
+        (!must_wait).then_some((at, State::Running))
+    })
+}
+
+/// Whether the row `name`, or one that needs it, runs or will run.
+pub fn is_in_use(rows: &[Row], states: &[State], name: &str) -> bool {
+    let mut open = rows.iter().zip(states).filter(|(_, state)| !state.is_over());
+    open.any(|(row, _)| row.name == name || depends_on(rows, row, name))
+}

@@ -1,0 +1,103 @@
+//! The texts at the end of a run.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::plan::State;
+use crate::process::{self, OUTPUT};
+use crate::results::Results;
+use crate::run::Run;
+use crate::table::{Row, Tier};
+
+/// Most lines of a suite's output, and of its failed tests, that the report repeats.
+const MAX_LINES: usize = 40;
+
+#[derive(Debug, Default)]
+pub struct Outcome {
+    pub start: Duration,
+    pub time: Duration,
+    pub results: Results,
+}
+
+pub fn minutes(time: Duration) -> String {
+    format!("{}:{:02}", time.as_secs() / 60, time.as_secs() % 60)
+}
+
+pub fn list(rows: &[Row]) -> String {
+    let line = |row: &Row| {
+        let tier = format!("{:?}", row.tier?).to_lowercase();
+        Some(format!("  {:<20}{tier:<7}{}\n", row.name, row.about))
+    };
+    rows.iter().filter_map(line).collect()
+}
+
+pub fn times(rows: &[Row], outcomes: &[Outcome]) -> String {
+    let mut text = String::from("\n start   time passed failed  lane      suite\n");
+    for (Row { name, lane, .. }, Outcome { start, time, results }) in rows.iter().zip(outcomes) {
+        if !time.is_zero() {
+            let (start, time, lane) =
+                (minutes(*start), minutes(*time), lane.as_deref().unwrap_or("-"));
+            let (passed, failed) = (results.passed, results.failed.len());
+            text += &format!("{start:>6} {time:>6} {passed:>6} {failed:>6}  {lane:<9} {name}\n");
+        }
+    }
+    text
+}
+
+/// Names the suites that could not run, and those of `others`, which were not chosen.
+pub fn left_out(rows: &[Row], states: &[State], others: &[Row]) -> String {
+    let mut by_reason = BTreeMap::<&str, Vec<&str>>::new();
+    for (row, state) in rows.iter().zip(states) {
+        if let State::LeftOut(reason) = state {
+            by_reason.entry(reason).or_default().push(&row.name);
+        }
+    }
+    for row in others {
+        let reason = match row.tier {
+            None => continue,
+            Some(Tier::Local) => "e2e/test --local runs them",
+            Some(Tier::Quick) => "e2e/test --quick runs these linters",
+            Some(Tier::Ci) => {
+                "e2e/test runs them, as root on Debian 12; those with numbers use Kubernetes"
+            }
+            Some(Tier::Full) => "only e2e/test --full runs them",
+        };
+        by_reason.entry(reason).or_default().push(&row.name);
+    }
+    let paragraph = |(reason, names): (&str, Vec<&str>)| {
+        let lines = Vec::from_iter(names.chunks(6).map(|names| names.join(", ")));
+        format!("\nLeft out ({reason}):\n  {}\n", lines.join(",\n  "))
+    };
+    by_reason.into_iter().map(paragraph).collect()
+}
+
+/// What has failed in a row, where its logs are, and the command that repeats it.
+pub fn failure(run: &Run, row: &Row, results: &Results, is_optimised: bool) -> String {
+    let output = process::read(&run.dir(row), OUTPUT);
+    let mut text = format!("\n{} has FAILED:\n", row.name);
+    text.extend(excerpt(&output).iter().map(|line| format!("  | {line:.300}\n")));
+    text.extend(results.failed.iter().take(MAX_LINES).map(|name| format!("  failed: {name}\n")));
+    let mut repeat = format!("e2e/test --seed {} {}", run.seed, row.name);
+    if run.full {
+        repeat += " --full";
+    } else if is_optimised {
+        repeat += " --optimised";
+    }
+    for (at, argument) in run.arguments_of(row).iter().enumerate() {
+        repeat +=
+            &format!("{} '{}'", if at == 0 { " --" } else { "" }, argument.replace('\'', r"'\''"));
+    }
+    text + &format!("  logs:   {}\n  repeat: {repeat}\n", run.dir(row).display())
+}
+
+/// The panics of cargo's tests and the output of failed checks, or else the last lines.
+fn excerpt(output: &str) -> Vec<&str> {
+    let lines = Vec::from_iter(output.lines());
+    let explains = |at: &usize| {
+        lines[*at].starts_with("           | ")
+            || lines[at.saturating_sub(3)..=*at].iter().any(|line| line.contains(" panicked at "))
+    };
+    let found =
+        Vec::from_iter((0..lines.len()).filter(explains).map(|at| lines[at]).take(MAX_LINES));
+    if found.is_empty() { lines[lines.len().saturating_sub(MAX_LINES)..].to_vec() } else { found }
+}

@@ -1,0 +1,569 @@
+# Every suite of e2e/test, and every campaign of e2e/soak. The program in e2e/runner runs them.
+#
+# tier      local: needs no root. quick: needs no compiled product. ci: the rest of e2e/test.
+#           full: only with --full. A row without a tier is a step, and runs when it is needed.
+# lane      Rows of one lane run in the order of this file, beside those of other lanes.
+#           A row without a lane runs alone.
+# needs     Rows further up that must have passed.
+# run       Bash, in the root of the checkout, with the functions of e2e/cluster/steps.sh.
+#           "$@" are the arguments after --. Files for a failure go to $METAFS_EVIDENCE.
+# minutes   The time limit: 30 by default, and three times as long with --full.
+# stop      Runs when no row needs this one any more.
+# optional  If this step fails, --local leaves out the suites that need it, except in CI.
+suites:
+  - name: root
+    about: the rights for the tests beyond --local
+    run: need_root "each suite beyond e2e/test --local"
+  - name: packages
+    about: Debian packages
+    lane: tools
+    needs: [root]
+    run: >-
+      packages_build;
+      apt_install krb5-kdc krb5-admin-server krb5-user slapd ldap-utils strace python3-venv
+  - name: java
+    about: Java, and Hadoop's jars
+    lane: tools
+    optional: true
+    run: packages_java; e2e/clients/jars hadoop; e2e/clients/jars junit
+  - name: programs
+    about: the programs and their tests compile
+    lane: compile
+    minutes: 120
+    run: packages_compile; build_rocksdb; build_all_programs --tests
+  - name: helm
+    about: Helm
+    lane: tools
+    run: install_helm
+  - name: control-plane
+    about: an API server of Kubernetes
+    lane: tools
+    needs: [packages]
+    stop: release_cluster api
+    run: claim_cluster api; e2e/up --control-plane-only
+
+  - name: servers
+    about: real servers, with failovers, damage, backups and restores
+    tier: local
+    lane: servers
+    needs: [programs]
+    run: cargo_test --test=it -- --skip 'frontends::' "$@"
+  - name: units
+    about: the unit tests of all crates, with the operator's decisions
+    tier: local
+    lane: crates
+    needs: [programs]
+    run: cargo_test --lib --bins -- "$@"
+  - name: crates
+    about: whole crates in memory and over sockets
+    tier: local
+    lane: crates
+    needs: [programs]
+    run: >-
+      cargo_test --test=namespace --test=rpc --test=webhdfs --test=replica --test=metactl
+      --test=convert --test=client --test=http --test=authentication --test=probe --test=rules
+      --test=release_0_2_0 -- "$@"
+  - name: simulations
+    about: the backup and the block manager under simulated faults
+    tier: local
+    lane: crates
+    needs: [programs]
+    run: cargo_test --test=simulation -- "$@"
+  - name: hadoop
+    about: Hadoop's client and shell, with a DataNode
+    tier: local
+    lane: servers
+    needs: [programs, java]
+    run: >-
+      e2e/clients/hadoop-rpc/run --datanodes
+      FsckTest,ProtocolsTest,ContentsTest,ShellTest${METAFS_FULL:+,ContractTest,FileContextTest}
+
+  - name: format
+    about: cargo fmt
+    tier: quick
+    lane: crates
+    run: cargo fmt --all --check
+  - name: shellcheck
+    about: the shell scripts
+    tier: quick
+    lane: crates
+    run: need_tools shellcheck=shellcheck git=git; lint_shell
+  - name: linters
+    about: new Python, Java and JavaScript
+    tier: quick
+    lane: crates
+    run: .ci/lint
+  - name: shell-library
+    about: the checks of the scripts fail when they must
+    tier: quick
+    lane: crates
+    run: e2e/cluster/self-test
+  - name: manual
+    about: the manual's words, site, links and anchors
+    tier: quick
+    lane: crates
+    run: .ci/check-words; e2e/docs/site
+  - name: dependencies
+    about: licences, banned crates and sources
+    tier: quick
+    lane: crates
+    run: install_cargo_deny; check_dependencies
+
+  - name: clippy
+    about: Clippy's lints
+    tier: ci
+    lane: crates
+    needs: [programs, packages]
+    run: run_clippy
+  - name: examples
+    about: the examples in the comments of the crates
+    tier: ci
+    lane: crates
+    needs: [programs]
+    run: cargo_test --doc
+  - name: generated
+    about: generated files match their sources
+    tier: ci
+    lane: crates
+    needs: [programs, packages, helm]
+    run: >-
+      CRDGEN=$BINARIES/crdgen manifests/check.sh;
+      e2e/docs/references --check;
+      "$BINARIES/metafs-protogen" --check
+  - name: released-names
+    about: no name of a release has disappeared
+    tier: ci
+    lane: crates
+    needs: [programs, packages]
+    run: .ci/released-names
+  - name: operator
+    about: the operator and the resource with an API server
+    tier: ci
+    lane: crates
+    needs: [programs, control-plane]
+    run: use_api; cargo_test --test=kubernetes --test=rules -- --ignored --test-threads 4 "$@"
+  - name: accounts
+    about: authentication without a KDC
+    tier: ci
+    lane: crates
+    needs: [programs, java, control-plane]
+    run: use_api; e2e/clients/accounts/run
+  - name: differential
+    about: the same calls to metafs and to a NameNode
+    tier: ci
+    lane: crates
+    needs: [programs, java, packages]
+    run: e2e/clients/differential/run $(unless_full --short --sequences 2) "$@"
+
+  - name: faults
+    about: real servers with faults of network and disk, Kerberos, LDAP and S3
+    tier: ci
+    lane: servers
+    needs: [programs, control-plane]
+    run: use_api; ensure_minio; cargo_test --test=it -- --ignored "$@"
+  - name: documentation
+    about: the commands of the manual
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages]
+    run: e2e/docs/run local "$@"
+  - name: browser
+    about: the web UI in Chromium
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages]
+    run: e2e/clients/browser/run
+  - name: monitoring
+    about: Prometheus, alerts, /jmx and metactl
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages, helm]
+    run: e2e/clients/monitoring/run
+  - name: archive
+    about: the archive of a release
+    tier: ci
+    lane: servers
+    needs: [programs, packages, helm]
+    run: e2e/dist-test
+  - name: versions
+    about: clients and DataNodes of older Hadoop
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages]
+    run: e2e/clients/versions/run
+  - name: handovers
+    about: PyHDFS, and hdfs-native in handovers
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages]
+    run: e2e/clients/programs/run pyhdfs native
+  - name: browser-secure
+    about: the web UI of a secure cluster
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages]
+    run: e2e/clients/browser/run --secure
+  - name: webhdfs
+    about: Hadoop's contract tests and Python's clients over WebHDFS, with a DataNode
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages]
+    run: e2e/clients/hadoop-contract/run --datanodes "$@"
+  - name: webhdfs-inline
+    about: the same without a DataNode
+    tier: ci
+    lane: servers
+    needs: [programs, java, packages]
+    run: e2e/clients/hadoop-contract/run "$@"
+
+  - name: follow
+    about: edits of HDFS across a gap
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/follow/run
+  - name: hdfs
+    about: Hadoop's clients over hdfs://, with observers and failovers
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/hadoop-rpc/run "$@"
+  - name: datanodes
+    about: files on Hadoop's DataNodes
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/datanodes/run "$@"
+  - name: kerberos
+    about: Hadoop's contract tests with Kerberos and a DataNode
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/hadoop-rpc/run --kerberos "$@"
+  - name: blocks
+    about: block management and disasters
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/blocks/run "$@"
+  - name: move-in
+    about: a running HDFS moves in and back
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/move-in/run
+  - name: kills
+    about: random kills under writes to DataNodes
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: soak_blocks blocks --minutes 0 --seed "$METAFS_SEED" --backup 0
+  - name: relay
+    about: contents that the servers relay
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/relay-contents/run --kerberos
+  - name: router
+    about: two clusters behind Hadoop's Router
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/router/run
+  - name: tablestore-sdk
+    about: the emulator with Tablestore's SDK for Java
+    tier: full
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/tablestore-sdks/run java
+  - name: campaigns-compile
+    about: the campaigns in Java compile
+    tier: full
+    lane: hadoop
+    needs: [java, packages]
+    run: for name in programs shell block-tokens; do "e2e/clients/$name/run" --prepare; done
+
+  - name: floods
+    about: floods of connections, on a quiet machine
+    tier: ci
+    needs: [programs]
+    run: cargo_test --test=it -- 'frontends::'
+  - name: load
+    about: heavy users and large snapshots cause no election, on a quiet machine
+    tier: ci
+    needs: [programs]
+    run: cargo_test --test=latency -- "$@"
+
+  - name: kubernetes
+    about: a Kubernetes of three nodes, and the images
+    minutes: 120
+    stop: release_cluster full
+    run: own_cluster || need_root Kubernetes; start_kubernetes
+  - name: 00-cluster
+    about: the local Kubernetes itself
+    tier: full
+    needs: [kubernetes]
+    run: e2e/k8s/00-cluster.sh
+  - name: 10-install
+    about: the chart, and the cluster "demo"
+    tier: ci
+    needs: [kubernetes]
+    run: e2e/k8s/10-install.sh
+
+  - name: 20-shell
+    about: Hadoop's shell
+    tier: full
+    lane: life
+    needs: [10-install]
+    run: e2e/k8s/20-shell.sh
+  - name: 30-leader-loss
+    about: a failover under writes
+    tier: ci
+    lane: life
+    needs: [10-install]
+    run: e2e/k8s/30-leader-loss.sh
+  - name: 35-observers
+    about: observers and read replicas
+    tier: ci
+    lane: life
+    needs: [10-install]
+    run: e2e/k8s/35-observers.sh
+  - name: 40-roll
+    about: a rollout under writes, and wrong images
+    tier: ci
+    lane: life
+    needs: [10-install]
+    run: e2e/k8s/40-roll.sh
+  - name: 50-scale
+    about: more and fewer members
+    tier: full
+    lane: life
+    needs: [10-install]
+    run: e2e/k8s/50-scale.sh
+  - name: 65-healing
+    about: a damaged member, and a lost majority
+    tier: ci
+    lane: life
+    needs: [10-install]
+    run: e2e/k8s/65-healing.sh
+  - name: 80-life
+    about: deletion, kept volumes and a paused operator
+    tier: full
+    lane: life
+    needs: [10-install]
+    run: e2e/k8s/80-life.sh
+
+  - name: 54-large-file
+    about: the loss of all disks, with Tablestore and a bucket
+    tier: full
+    lane: data
+    needs: [10-install]
+    run: e2e/k8s/54-large-file.sh
+  - name: 55-datanodes
+    about: DataNodes leave and restart; a restore from S3
+    tier: ci
+    lane: data
+    needs: [10-install]
+    run: e2e/k8s/55-datanodes.sh
+  - name: 56-pools
+    about: a pool replaces all DataNodes
+    tier: ci
+    lane: data
+    needs: [10-install]
+    run: e2e/k8s/56-pools.sh
+  - name: 87-tablestore
+    about: a restore from Tablestore
+    tier: ci
+    lane: data
+    needs: [10-install]
+    run: e2e/k8s/87-tablestore.sh
+  - name: 88-existing-backup
+    about: the same manifest after a disaster
+    tier: full
+    lane: data
+    needs: [10-install]
+    run: e2e/k8s/88-existing-backup.sh
+
+  - name: 58-production
+    about: the sample for production
+    tier: ci
+    lane: security
+    needs: [10-install]
+    run: e2e/k8s/58-production.sh
+  - name: 57-outside
+    about: zones, and clients outside Kubernetes
+    tier: ci
+    lane: security
+    needs: [10-install]
+    run: e2e/k8s/57-outside.sh
+  - name: 59-move-in
+    about: an outside HDFS moves in and back
+    tier: full
+    lane: security
+    needs: [10-install]
+    run: e2e/k8s/59-move-in.sh
+  - name: 89-security
+    about: Kerberos and ServiceAccounts
+    tier: full
+    lane: security
+    needs: [10-install]
+    run: e2e/k8s/89-security.sh
+
+  - name: 60-volume-loss
+    about: lost volumes
+    tier: full
+    needs: [10-install]
+    run: e2e/k8s/60-volume-loss.sh
+  - name: 70-node-loss
+    about: a crashed node
+    tier: ci
+    needs: [10-install]
+    run: e2e/k8s/70-node-loss.sh
+  - name: 85-operators
+    about: several operators
+    tier: full
+    needs: [10-install]
+    run: e2e/k8s/85-operators.sh
+  - name: 86-network-policy
+    about: the NetworkPolicy
+    tier: full
+    needs: [10-install]
+    run: e2e/k8s/86-network-policy.sh
+  - name: 90-chart
+    about: the chart is removed and installed again
+    tier: full
+    needs: [10-install]
+    run: e2e/k8s/90-chart.sh
+  - name: 95-documentation
+    about: the commands of the manual
+    tier: full
+    needs: [10-install]
+    run: e2e/k8s/95-documentation.sh
+
+# options     For e2e/soak --help.
+# short       The options of each run in `e2e/soak all`, which first runs `before`.
+# kubernetes  Whether it needs Kubernetes nodes.
+campaigns:
+  - name: faults
+    options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
+    short: [--minutes 1]
+    run: need_root faults; soak_servers faults "$@"
+  - name: power
+    options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
+    short: [--minutes 1]
+    run: need_root power; soak_servers power "$@"
+  - name: sessions
+    options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
+    short: [--minutes 1]
+    run: need_root sessions; soak_servers sessions "$@"
+  - name: upgrade
+    options: '[--minutes N] [--seed S]'
+    short: [--minutes 1]
+    run: use_last_release; soak_servers upgrade "$@"
+  - name: blocks
+    options: '[--minutes N] [--seed S] [--backup 0]'
+    short: [--minutes 1]
+    run: soak_blocks blocks "$@"
+  - name: hbase
+    options: '[--minutes N]'
+    short: [--minutes 1]
+    run: soak_blocks hbase "$@"
+  - name: spark
+    options: '[--minutes N]'
+    short: [--minutes 1]
+    run: soak_blocks spark "$@"
+  - name: distcp-diff
+    options: '[--minutes N] [--seed S]'
+    short: [--minutes 1]
+    run: soak_blocks distcp-diff "$@"
+  - name: events
+    options: '[--minutes N]'
+    short: [--minutes 1]
+    run: soak_blocks events "$@"
+  - name: put
+    options: '[--mib N]'
+    short: [--mib 256]
+    run: soak_blocks put "$@"
+  - name: rack
+    options: '[--blocks N]'
+    short: [--blocks 20000]
+    run: soak_blocks rack "$@"
+  - name: distcp
+    short: ['']
+    run: soak_blocks distcp "$@"
+  - name: overwrite
+    short: ['']
+    run: soak_blocks overwrite "$@"
+  - name: token-job
+    options: '[--minutes N]'
+    short: [--minutes 1]
+    run: e2e/clients/token-job/run "$@"
+  - name: cold
+    options: '[--mib N]'
+    short: [--mib 64]
+    run: e2e/clients/cold/run "$@"
+  - name: block-tokens
+    options: 'PROTECTION | accounts'
+    short: [privacy, accounts]
+    run: e2e/clients/block-tokens/run "$@"
+  - name: go-kerberos
+    short: ['']
+    run: e2e/clients/go-kerberos/run "$@"
+  - name: programs
+    options: '[NAME...]'
+    short: ['']
+    run: e2e/clients/programs/run "$@"
+  - name: shell
+    options: '[PATTERN]'
+    short: ['']
+    run: e2e/clients/shell/run "$@"
+  - name: tablestore-sdks
+    options: '[python | node | java]'
+    short: ['']
+    run: e2e/clients/tablestore-sdks/run "$@"
+  - name: relay
+    short: ['']
+    run: e2e/clients/browser/run --secure 2
+  - name: page
+    options: '[ENTRIES]'
+    short: ['']
+    run: e2e/clients/browser/run --large "$@"
+  - name: move
+    options: '[--kerberos | --hbase]'
+    short: ['', --kerberos, --hbase]
+    run: need_root move; use_programs; e2e/clients/move-in/campaign "$@"
+  - name: differential
+    options: '[--sequences N] [--seed S]'
+    short: [--sequences 10]
+    run: e2e/clients/differential/run --sequences 300 --seed "$((SRANDOM + 1))" "$@"
+  - name: block-rules
+    options: '[RULE...]'
+    short: ['']
+    run: e2e/block-rules "$@"
+  - name: tests
+    options: '[OPTION OF e2e/test...]'
+    short: []
+    run: e2e/test --full --seed "$RANDOM" "$@"
+  - name: security-kubernetes
+    short: ['']
+    kubernetes: true
+    run: METAFS_SECURE_WORKERS=1 e2e/test --full 58-production 89-security
+  - name: pools
+    short: ['']
+    kubernetes: true
+    run: e2e/test --full 56-pools
+  - name: assigned-ids
+    short: ['']
+    kubernetes: true
+    run: e2e/assigned-ids
+  - name: upgrade-kubernetes
+    options: '[--kills]'
+    short: ['']
+    kubernetes: true
+    run: need_root Kubernetes; use_last_release; e2e/upgrade-kubernetes "$@"
+  - name: operations
+    options: '[--minutes N] [--seed S] [--backup 0] [--acts A,B,...] [--loss-every N]'
+    short: [--minutes 1]
+    kubernetes: true
+    before: e2e/test --keep 10-install
+    run: e2e/operations "$@"
