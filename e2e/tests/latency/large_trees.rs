@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use crate::{MAX_P99, with_cluster};
+use crate::{MAX_P99, is_benchmark, with_cluster};
 
 /// Number of directories in each tree.
 const DIRECTORIES: u64 = 100_000;
@@ -136,11 +136,14 @@ async fn deleting_a_large_tree_does_not_delay_other_users() {
             "deleted after {time:?}, {attempts} attempts of eve; latencies of others: p99 \
              {quiet_p99:?} before, {p99:?} meanwhile, longest {longest:?}"
         );
-        ensure!(p99 <= MAX_P99.max(quiet_p99 * 3), "the p99 is {p99:?}, and was {quiet_p99:?}");
-        ensure!(longest < Duration::from_millis(1500), "a request took {longest:?}");
+        if is_benchmark() {
+            ensure!(p99 <= MAX_P99.max(quiet_p99 * 3), "the p99 is {p99:?}, and was {quiet_p99:?}");
+            ensure!(longest < Duration::from_millis(1500), "a request took {longest:?}");
+        }
         ensure!(terms(cluster).await == terms_before, "there was an election");
         let mut superuser = cluster.client();
-        ensure!(superuser.status("/trees/ann").await.is_err());
+        let error = superuser.status("/trees/ann").await.err().context("ann's tree exists")?;
+        ensure!(error.exception() == Some("FileNotFoundException"), "{error}");
         ensure!(superuser.status("/trees/trash").await?.is_directory);
         ensure!(superuser.status("/trees/eve").await?.is_directory);
         Ok(())

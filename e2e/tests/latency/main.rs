@@ -15,6 +15,11 @@ use tokio::sync::Mutex;
 /// Maximum 99th percentile of latencies. It may be higher only if it is high without load, too.
 const MAX_P99: Duration = Duration::from_millis(100);
 
+/// Whether latencies have limits. Only `e2e/bench/run latency` asks for that.
+fn is_benchmark() -> bool {
+    std::env::var_os("METAFS_LATENCY_LIMITS").is_some()
+}
+
 /// Held by the test that runs.
 static RUNNING: Mutex<()> = Mutex::const_new(());
 
