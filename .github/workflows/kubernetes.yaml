@@ -43,11 +43,8 @@ jobs:
           export KUBECONFIG=$HOME/.kube/config
           e2e/test --k8s 10-install 20-shell 30-leader-loss 40-roll 50-scale 54-large-file \
             56-pools 60-volume-loss 80-life 85-operators 90-chart
-      - name: Show the state
-        if: failure()
-        run: |
-          set +e # The cluster or the operator may be missing.
-          kubectl get pods --all-namespaces -o wide
-          kubectl get events --all-namespaces --sort-by=.lastTimestamp
-          kubectl describe mdc --all-namespaces
-          kubectl -n metafs-system logs deployment/metafs-operator --tail=200
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: ~/.cache/metafs/logs

@@ -62,3 +62,19 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
       - if: github.event_name == 'schedule'
         run: METAFS_TOOLS_FROM=go e2e/soak all --no-kubernetes
+      - if: github.event_name == 'schedule'
+        run: METAFS_TOOLS_FROM=go e2e/soak tests --unit
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: ~/.cache/metafs/logs/**/*log
+
+  # The README's command, as an ordinary user, with the newest Rust, and not on Debian.
+  local:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && e2e/test --local --seed "$RANDOM"
