@@ -62,7 +62,7 @@ suites:
     run: >-
       cargo_test --test=namespace --test=rpc --test=webhdfs --test=replica --test=metactl
       --test=convert --test=client --test=http --test=authentication --test=probe --test=rules
-      --test=release_0_2_0 -- "$@"
+      --test=samples --test=release_0_2_0 --test=release_0_3_0 -- "$@"
   - name: simulations
     about: the backup and the block manager under simulated faults
     tier: local
@@ -355,7 +355,7 @@ suites:
 
   - name: 54-large-file
     about: the loss of all disks, with Tablestore and a bucket
-    tier: full
+    tier: ci
     lane: data
     needs: [10-install]
     run: e2e/k8s/54-large-file.sh
@@ -373,7 +373,7 @@ suites:
     run: e2e/k8s/56-pools.sh
   - name: 87-tablestore
     about: a restore from Tablestore
-    tier: ci
+    tier: full
     lane: data
     needs: [10-install]
     run: e2e/k8s/87-tablestore.sh
@@ -435,10 +435,10 @@ suites:
     needs: [10-install]
     run: e2e/k8s/90-chart.sh
   - name: 95-documentation
-    about: the commands of the manual
-    tier: full
+    about: the first tutorial, and with --full all pages about Kubernetes
+    tier: ci
     needs: [10-install]
-    run: e2e/k8s/95-documentation.sh
+    run: e2e/k8s/95-documentation.sh $(unless_full docs/start/first-cluster.md)
 
 # options     For e2e/soak --help.
 # short       The options of each run in `e2e/soak all`, which first runs `before`.

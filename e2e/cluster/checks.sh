@@ -81,7 +81,7 @@ must() {
 # Statements about values. They print the values if they fail.
 equal() { [[ $1 == "$2" ]] || { echo "expected: $2" && echo "     got: $1" && return 1; }; }
 contains() {
-  [[ $1 == *"$2"* ]] || { echo "expected to contain: $2" && echo "got: $1" && return 1; }
+  [[ -n $2 && $1 == *"$2"* ]] || { echo "expected to contain: $2" && echo "got: $1" && return 1; }
 }
 at_least() { (($1 >= $2)) || { echo "expected at least $2, got $1" && return 1; }; }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the commands of the documentation, from the installation of the operator to the removal of
-# the cluster. e2e/docs/run explains how.
+# the cluster. e2e/docs/run explains how. Arguments choose the pages.
 set -euo pipefail
 # shellcheck source=SCRIPTDIR/../cluster/metafs.sh
 source "$(dirname "$(readlink -f "$0")")/../cluster/metafs.sh"
@@ -38,4 +38,4 @@ cleanup() {
 }
 
 must "neither the operator nor its clusters exist" start_again
-METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes
+METAFS_E2E_RESULTS=$RESULTS "$E2E/docs/run" kubernetes "$@"
