@@ -170,14 +170,11 @@ spec:
                     items:
                       properties:
                         ipBlock:
-                          description: As in Kubernetes.
                           properties:
                             cidr:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             except:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
@@ -187,22 +184,17 @@ spec:
                           - cidr
                           type: object
                         namespaceSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -218,27 +210,21 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         podSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -254,7 +240,6 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -269,14 +254,11 @@ spec:
                     items:
                       properties:
                         ipBlock:
-                          description: As in Kubernetes.
                           properties:
                             cidr:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             except:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
@@ -286,22 +268,17 @@ spec:
                           - cidr
                           type: object
                         namespaceSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -317,27 +294,21 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         podSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -353,7 +324,6 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -523,15 +493,12 @@ spec:
                             description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
                             properties:
                               claims:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     request:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -548,7 +515,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                               requests:
@@ -560,7 +526,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                             type: object
@@ -572,29 +537,22 @@ spec:
                                 description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                                 properties:
                                   nodeAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             preference:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -607,19 +565,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -633,7 +587,6 @@ spec:
                                                   type: array
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -643,26 +596,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         properties:
                                           nodeSelectorTerms:
-                                            description: As in Kubernetes.
                                             items:
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -675,19 +622,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -707,32 +650,24 @@ spec:
                                         type: object
                                     type: object
                                   podAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -748,41 +683,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -798,26 +725,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -827,26 +750,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -862,41 +779,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -912,19 +821,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -934,32 +840,24 @@ spec:
                                         type: array
                                     type: object
                                   podAntiAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -975,41 +873,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -1025,26 +915,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -1054,26 +940,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -1089,41 +969,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -1139,19 +1011,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -1178,23 +1047,18 @@ spec:
                                 items:
                                   properties:
                                     effect:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     operator:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     tolerationSeconds:
-                                      description: As in Kubernetes.
                                       format: int64
                                       type: integer
                                     value:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   type: object
@@ -1205,22 +1069,17 @@ spec:
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1236,39 +1095,31 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     maxSkew:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     minDomains:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     nodeAffinityPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     nodeTaintsPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     whenUnsatisfiable:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -1556,15 +1407,12 @@ spec:
                         description: 'CPU and memory of the Balancer. Default: spec.dataNodes.resources.'
                         properties:
                           claims:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 request:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -1581,7 +1429,6 @@ spec:
                               maxLength: 64
                               pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                               x-kubernetes-int-or-string: true
-                            description: As in Kubernetes.
                             maxProperties: 64
                             type: object
                           requests:
@@ -1593,7 +1440,6 @@ spec:
                               maxLength: 64
                               pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                               x-kubernetes-int-or-string: true
-                            description: As in Kubernetes.
                             maxProperties: 64
                             type: object
                         type: object
@@ -1650,15 +1496,12 @@ spec:
                           description: 'CPU and memory of each DataNode in the pool. Default: spec.dataNodes.resources.'
                           properties:
                             claims:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   request:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -1675,7 +1518,6 @@ spec:
                                 maxLength: 64
                                 pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                 x-kubernetes-int-or-string: true
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                             requests:
@@ -1687,7 +1529,6 @@ spec:
                                 maxLength: 64
                                 pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                 x-kubernetes-int-or-string: true
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -1698,29 +1539,22 @@ spec:
                               description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                               properties:
                                 nodeAffinity:
-                                  description: As in Kubernetes.
                                   properties:
                                     preferredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           preference:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1733,19 +1567,15 @@ spec:
                                                 maxItems: 64
                                                 type: array
                                               matchFields:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1759,7 +1589,6 @@ spec:
                                                 type: array
                                             type: object
                                           weight:
-                                            description: As in Kubernetes.
                                             format: int32
                                             type: integer
                                         required:
@@ -1769,26 +1598,20 @@ spec:
                                       maxItems: 64
                                       type: array
                                     requiredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       properties:
                                         nodeSelectorTerms:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1801,19 +1624,15 @@ spec:
                                                 maxItems: 64
                                                 type: array
                                               matchFields:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1833,32 +1652,24 @@ spec:
                                       type: object
                                   type: object
                                 podAffinity:
-                                  description: As in Kubernetes.
                                   properties:
                                     preferredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           podAffinityTerm:
-                                            description: As in Kubernetes.
                                             properties:
                                               labelSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -1874,41 +1685,33 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               namespaceSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -1924,26 +1727,22 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               topologyKey:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                             required:
                                             - topologyKey
                                             type: object
                                           weight:
-                                            description: As in Kubernetes.
                                             format: int32
                                             type: integer
                                         required:
@@ -1953,26 +1752,20 @@ spec:
                                       maxItems: 64
                                       type: array
                                     requiredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           labelSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1988,41 +1781,33 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           mismatchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           namespaceSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -2038,19 +1823,16 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           topologyKey:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
@@ -2060,32 +1842,24 @@ spec:
                                       type: array
                                   type: object
                                 podAntiAffinity:
-                                  description: As in Kubernetes.
                                   properties:
                                     preferredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           podAffinityTerm:
-                                            description: As in Kubernetes.
                                             properties:
                                               labelSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -2101,41 +1875,33 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               namespaceSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -2151,26 +1917,22 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               topologyKey:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                             required:
                                             - topologyKey
                                             type: object
                                           weight:
-                                            description: As in Kubernetes.
                                             format: int32
                                             type: integer
                                         required:
@@ -2180,26 +1942,20 @@ spec:
                                       maxItems: 64
                                       type: array
                                     requiredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           labelSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -2215,41 +1971,33 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           mismatchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           namespaceSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -2265,19 +2013,16 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           topologyKey:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
@@ -2304,23 +2049,18 @@ spec:
                               items:
                                 properties:
                                   effect:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   tolerationSeconds:
-                                    description: As in Kubernetes.
                                     format: int64
                                     type: integer
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 type: object
@@ -2331,22 +2071,17 @@ spec:
                               items:
                                 properties:
                                   labelSelector:
-                                    description: As in Kubernetes.
                                     properties:
                                       matchExpressions:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             key:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                             operator:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                             values:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
@@ -2362,39 +2097,31 @@ spec:
                                         additionalProperties:
                                           maxLength: 4096
                                           type: string
-                                        description: As in Kubernetes.
                                         maxProperties: 64
                                         type: object
                                     type: object
                                   matchLabelKeys:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
                                     maxItems: 64
                                     type: array
                                   maxSkew:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   minDomains:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   nodeAffinityPolicy:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   nodeTaintsPolicy:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   topologyKey:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   whenUnsatisfiable:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -2488,15 +2215,12 @@ spec:
                     description: CPU and memory of each DataNode. Java's heap can take half of the memory limit. A change restarts the DataNodes one by one.
                     properties:
                       claims:
-                        description: As in Kubernetes.
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             request:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -2513,7 +2237,6 @@ spec:
                           maxLength: 64
                           pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
-                        description: As in Kubernetes.
                         maxProperties: 64
                         type: object
                       requests:
@@ -2525,7 +2248,6 @@ spec:
                           maxLength: 64
                           pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
-                        description: As in Kubernetes.
                         maxProperties: 64
                         type: object
                     type: object
@@ -2537,29 +2259,22 @@ spec:
                         description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                         properties:
                           nodeAffinity:
-                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     preference:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2572,19 +2287,15 @@ spec:
                                           maxItems: 64
                                           type: array
                                         matchFields:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2598,7 +2309,6 @@ spec:
                                           type: array
                                       type: object
                                     weight:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -2608,26 +2318,20 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 properties:
                                   nodeSelectorTerms:
-                                    description: As in Kubernetes.
                                     items:
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2640,19 +2344,15 @@ spec:
                                           maxItems: 64
                                           type: array
                                         matchFields:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2672,32 +2372,24 @@ spec:
                                 type: object
                             type: object
                           podAffinity:
-                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     podAffinityTerm:
-                                      description: As in Kubernetes.
                                       properties:
                                         labelSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2713,41 +2405,33 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         mismatchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         namespaceSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2763,26 +2447,22 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         topologyKey:
-                                          description: As in Kubernetes.
                                           maxLength: 4096
                                           type: string
                                       required:
                                       - topologyKey
                                       type: object
                                     weight:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -2792,26 +2472,20 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2827,41 +2501,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2877,19 +2543,16 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -2899,32 +2562,24 @@ spec:
                                 type: array
                             type: object
                           podAntiAffinity:
-                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     podAffinityTerm:
-                                      description: As in Kubernetes.
                                       properties:
                                         labelSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2940,41 +2595,33 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         mismatchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         namespaceSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2990,26 +2637,22 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         topologyKey:
-                                          description: As in Kubernetes.
                                           maxLength: 4096
                                           type: string
                                       required:
                                       - topologyKey
                                       type: object
                                     weight:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -3019,26 +2662,20 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3054,41 +2691,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3104,19 +2733,16 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -3143,23 +2769,18 @@ spec:
                         items:
                           properties:
                             effect:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             key:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             operator:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             tolerationSeconds:
-                              description: As in Kubernetes.
                               format: int64
                               type: integer
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           type: object
@@ -3170,22 +2791,17 @@ spec:
                         items:
                           properties:
                             labelSelector:
-                              description: As in Kubernetes.
                               properties:
                                 matchExpressions:
-                                  description: As in Kubernetes.
                                   items:
                                     properties:
                                       key:
-                                        description: As in Kubernetes.
                                         maxLength: 4096
                                         type: string
                                       operator:
-                                        description: As in Kubernetes.
                                         maxLength: 4096
                                         type: string
                                       values:
-                                        description: As in Kubernetes.
                                         items:
                                           maxLength: 4096
                                           type: string
@@ -3201,39 +2817,31 @@ spec:
                                   additionalProperties:
                                     maxLength: 4096
                                     type: string
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             matchLabelKeys:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             maxSkew:
-                              description: As in Kubernetes.
                               format: int32
                               type: integer
                             minDomains:
-                              description: As in Kubernetes.
                               format: int32
                               type: integer
                             nodeAffinityPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             nodeTaintsPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             topologyKey:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             whenUnsatisfiable:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -3408,7 +3016,6 @@ spec:
                 items:
                   properties:
                     name:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                   required:
@@ -3718,15 +3325,12 @@ spec:
                 description: CPU and memory of each server. A change restarts the pods one by one.
                 properties:
                   claims:
-                    description: As in Kubernetes.
                     items:
                       properties:
                         name:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         request:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       required:
@@ -3743,7 +3347,6 @@ spec:
                       maxLength: 64
                       pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
-                    description: As in Kubernetes.
                     maxProperties: 64
                     type: object
                   requests:
@@ -3755,7 +3358,6 @@ spec:
                       maxLength: 64
                       pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
-                    description: As in Kubernetes.
                     maxProperties: 64
                     type: object
                 type: object
@@ -3767,29 +3369,22 @@ spec:
                     description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                     properties:
                       nodeAffinity:
-                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 preference:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3802,19 +3397,15 @@ spec:
                                       maxItems: 64
                                       type: array
                                     matchFields:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3828,7 +3419,6 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -3838,26 +3428,20 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             properties:
                               nodeSelectorTerms:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3870,19 +3454,15 @@ spec:
                                       maxItems: 64
                                       type: array
                                     matchFields:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3902,32 +3482,24 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 podAffinityTerm:
-                                  description: As in Kubernetes.
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3943,41 +3515,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3993,26 +3557,22 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -4022,26 +3582,20 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 labelSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4057,41 +3611,33 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 mismatchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 namespaceSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4107,19 +3653,16 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 topologyKey:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -4129,32 +3672,24 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 podAffinityTerm:
-                                  description: As in Kubernetes.
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -4170,41 +3705,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -4220,26 +3747,22 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -4249,26 +3772,20 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 labelSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4284,41 +3801,33 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 mismatchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 namespaceSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4334,19 +3843,16 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 topologyKey:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -4373,23 +3879,18 @@ spec:
                     items:
                       properties:
                         effect:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         key:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         operator:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         tolerationSeconds:
-                          description: As in Kubernetes.
                           format: int64
                           type: integer
                         value:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       type: object
@@ -4400,22 +3901,17 @@ spec:
                     items:
                       properties:
                         labelSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -4431,39 +3927,31 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         matchLabelKeys:
-                          description: As in Kubernetes.
                           items:
                             maxLength: 4096
                             type: string
                           maxItems: 64
                           type: array
                         maxSkew:
-                          description: As in Kubernetes.
                           format: int32
                           type: integer
                         minDomains:
-                          description: As in Kubernetes.
                           format: int32
                           type: integer
                         nodeAffinityPolicy:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         nodeTaintsPolicy:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         topologyKey:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         whenUnsatisfiable:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       required:
@@ -4941,15 +4429,12 @@ spec:
                             description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
                             properties:
                               claims:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     request:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -4966,7 +4451,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                               requests:
@@ -4978,7 +4462,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                             type: object
@@ -4990,29 +4473,22 @@ spec:
                                 description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                                 properties:
                                   nodeAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             preference:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5025,19 +4501,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5051,7 +4523,6 @@ spec:
                                                   type: array
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -5061,26 +4532,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         properties:
                                           nodeSelectorTerms:
-                                            description: As in Kubernetes.
                                             items:
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5093,19 +4558,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5125,32 +4586,24 @@ spec:
                                         type: object
                                     type: object
                                   podAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5166,41 +4619,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5216,26 +4661,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -5245,26 +4686,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5280,41 +4715,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5330,19 +4757,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -5352,32 +4776,24 @@ spec:
                                         type: array
                                     type: object
                                   podAntiAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5393,41 +4809,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5443,26 +4851,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -5472,26 +4876,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5507,41 +4905,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5557,19 +4947,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -5596,23 +4983,18 @@ spec:
                                 items:
                                   properties:
                                     effect:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     operator:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     tolerationSeconds:
-                                      description: As in Kubernetes.
                                       format: int64
                                       type: integer
                                     value:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   type: object
@@ -5623,22 +5005,17 @@ spec:
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -5654,39 +5031,31 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     maxSkew:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     minDomains:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     nodeAffinityPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     nodeTaintsPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     whenUnsatisfiable:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -5944,57 +5313,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -6034,75 +5390,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -6115,35 +5455,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6152,7 +5484,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -6163,7 +5494,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -6175,28 +5505,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -6204,40 +5528,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6257,18 +5571,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -6282,77 +5592,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -6397,57 +5690,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -6487,75 +5767,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -6568,35 +5832,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6605,7 +5861,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -6616,7 +5871,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -6628,28 +5882,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -6657,40 +5905,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6710,18 +5948,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -6735,77 +5969,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -6832,57 +6049,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -6922,75 +6126,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -7003,35 +6191,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7040,7 +6220,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -7051,7 +6230,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -7063,28 +6241,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -7092,40 +6264,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7145,18 +6307,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -7170,77 +6328,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -7285,57 +6426,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -7375,75 +6503,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -7456,35 +6568,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7493,7 +6597,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -7504,7 +6607,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -7516,28 +6618,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -7545,40 +6641,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7598,18 +6684,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -7623,77 +6705,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -7745,57 +6810,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -7835,75 +6887,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -7916,35 +6952,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7953,7 +6981,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -7964,7 +6991,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -7976,28 +7002,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -8005,40 +7025,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -8058,18 +7068,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -8083,77 +7089,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -8503,27 +7492,21 @@ spec:
                 items:
                   properties:
                     lastTransitionTime:
-                      description: As in Kubernetes.
                       format: date-time
                       type: string
                     message:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: As in Kubernetes.
                       format: int64
                       type: integer
                     reason:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     status:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     type:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                   required:

@@ -16,8 +16,8 @@ const MAX_STRING: u64 = 4096;
 const MAX_ITEMS: u64 = 64;
 const MAX_PROPERTIES: u64 = 64;
 
-/// The description of each field of a type of Kubernetes.
-pub(crate) const AS_IN_KUBERNETES: &str = "As in Kubernetes.";
+/// Marks each field of a type of Kubernetes. The definition has no description for such a field.
+const AS_IN_KUBERNETES: &str = "As in Kubernetes.";
 
 /// The definition could not be generated. The tests of this crate find such a defect of the types.
 #[derive(Debug, thiserror::Error)]
@@ -35,6 +35,20 @@ pub enum DefinitionError {
 /// # Errors
 /// [`DefinitionError::Json`]
 pub fn metadatacluster() -> Result<Value, DefinitionError> {
+    let mut crd = with_marks()?;
+    remove_marks(&mut crd["spec"]["versions"][0]["schema"]);
+    Ok(crd)
+}
+
+/// Removes [`AS_IN_KUBERNETES`], which would take a seventh of the room of a client-side apply.
+fn remove_marks(schema: &mut Value) {
+    let Some(object) = schema.as_object_mut() else { return };
+    object.retain(|key, value| key != "description" || value != AS_IN_KUBERNETES);
+    object.values_mut().for_each(remove_marks);
+}
+
+/// Returns the definition in which every field has a description, or [`AS_IN_KUBERNETES`].
+fn with_marks() -> Result<Value, DefinitionError> {
     let mut crd = serde_json::to_value(MetadataCluster::crd())?;
     if let Some(schema) = crd.pointer_mut("/spec/versions/0/schema/openAPIV3Schema") {
         shorten_descriptions(schema, &kubernetes_descriptions());
@@ -190,11 +204,7 @@ mod tests {
     use super::*;
 
     fn schema() -> Value {
-        metadatacluster()
-            .unwrap()
-            .pointer("/spec/versions/0/schema/openAPIV3Schema")
-            .unwrap()
-            .clone()
+        with_marks().unwrap().pointer("/spec/versions/0/schema/openAPIV3Schema").unwrap().clone()
     }
 
     /// Visits a schema and all schemas in it, each with its path.
@@ -237,6 +247,14 @@ mod tests {
                 assert!(has(&["description"]), "{path} has no description");
             }
         });
+    }
+
+    #[test]
+    fn the_definition_loses_nothing_but_the_marks() {
+        let mark = format!(r#""description":"{AS_IN_KUBERNETES}""#);
+        let marked = with_marks().unwrap().to_string();
+        let unmarked = marked.replace(&format!("{mark},"), "").replace(&format!(",{mark}"), "");
+        assert!(unmarked == metadatacluster().unwrap().to_string());
     }
 
     #[test]

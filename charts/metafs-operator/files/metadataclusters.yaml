@@ -145,14 +145,11 @@ spec:
                     items:
                       properties:
                         ipBlock:
-                          description: As in Kubernetes.
                           properties:
                             cidr:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             except:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
@@ -162,22 +159,17 @@ spec:
                           - cidr
                           type: object
                         namespaceSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -193,27 +185,21 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         podSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -229,7 +215,6 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -244,14 +229,11 @@ spec:
                     items:
                       properties:
                         ipBlock:
-                          description: As in Kubernetes.
                           properties:
                             cidr:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             except:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
@@ -261,22 +243,17 @@ spec:
                           - cidr
                           type: object
                         namespaceSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -292,27 +269,21 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         podSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -328,7 +299,6 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -498,15 +468,12 @@ spec:
                             description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
                             properties:
                               claims:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     request:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -523,7 +490,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                               requests:
@@ -535,7 +501,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                             type: object
@@ -547,29 +512,22 @@ spec:
                                 description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                                 properties:
                                   nodeAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             preference:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -582,19 +540,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -608,7 +562,6 @@ spec:
                                                   type: array
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -618,26 +571,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         properties:
                                           nodeSelectorTerms:
-                                            description: As in Kubernetes.
                                             items:
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -650,19 +597,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -682,32 +625,24 @@ spec:
                                         type: object
                                     type: object
                                   podAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -723,41 +658,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -773,26 +700,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -802,26 +725,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -837,41 +754,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -887,19 +796,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -909,32 +815,24 @@ spec:
                                         type: array
                                     type: object
                                   podAntiAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -950,41 +848,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -1000,26 +890,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -1029,26 +915,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -1064,41 +944,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -1114,19 +986,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -1153,23 +1022,18 @@ spec:
                                 items:
                                   properties:
                                     effect:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     operator:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     tolerationSeconds:
-                                      description: As in Kubernetes.
                                       format: int64
                                       type: integer
                                     value:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   type: object
@@ -1180,22 +1044,17 @@ spec:
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -1211,39 +1070,31 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     maxSkew:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     minDomains:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     nodeAffinityPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     nodeTaintsPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     whenUnsatisfiable:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -1531,15 +1382,12 @@ spec:
                         description: 'CPU and memory of the Balancer. Default: spec.dataNodes.resources.'
                         properties:
                           claims:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 request:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -1556,7 +1404,6 @@ spec:
                               maxLength: 64
                               pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                               x-kubernetes-int-or-string: true
-                            description: As in Kubernetes.
                             maxProperties: 64
                             type: object
                           requests:
@@ -1568,7 +1415,6 @@ spec:
                               maxLength: 64
                               pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                               x-kubernetes-int-or-string: true
-                            description: As in Kubernetes.
                             maxProperties: 64
                             type: object
                         type: object
@@ -1625,15 +1471,12 @@ spec:
                           description: 'CPU and memory of each DataNode in the pool. Default: spec.dataNodes.resources.'
                           properties:
                             claims:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   request:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -1650,7 +1493,6 @@ spec:
                                 maxLength: 64
                                 pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                 x-kubernetes-int-or-string: true
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                             requests:
@@ -1662,7 +1504,6 @@ spec:
                                 maxLength: 64
                                 pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                 x-kubernetes-int-or-string: true
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
@@ -1673,29 +1514,22 @@ spec:
                               description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                               properties:
                                 nodeAffinity:
-                                  description: As in Kubernetes.
                                   properties:
                                     preferredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           preference:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1708,19 +1542,15 @@ spec:
                                                 maxItems: 64
                                                 type: array
                                               matchFields:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1734,7 +1564,6 @@ spec:
                                                 type: array
                                             type: object
                                           weight:
-                                            description: As in Kubernetes.
                                             format: int32
                                             type: integer
                                         required:
@@ -1744,26 +1573,20 @@ spec:
                                       maxItems: 64
                                       type: array
                                     requiredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       properties:
                                         nodeSelectorTerms:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1776,19 +1599,15 @@ spec:
                                                 maxItems: 64
                                                 type: array
                                               matchFields:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1808,32 +1627,24 @@ spec:
                                       type: object
                                   type: object
                                 podAffinity:
-                                  description: As in Kubernetes.
                                   properties:
                                     preferredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           podAffinityTerm:
-                                            description: As in Kubernetes.
                                             properties:
                                               labelSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -1849,41 +1660,33 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               namespaceSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -1899,26 +1702,22 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               topologyKey:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                             required:
                                             - topologyKey
                                             type: object
                                           weight:
-                                            description: As in Kubernetes.
                                             format: int32
                                             type: integer
                                         required:
@@ -1928,26 +1727,20 @@ spec:
                                       maxItems: 64
                                       type: array
                                     requiredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           labelSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -1963,41 +1756,33 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           mismatchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           namespaceSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -2013,19 +1798,16 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           topologyKey:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
@@ -2035,32 +1817,24 @@ spec:
                                       type: array
                                   type: object
                                 podAntiAffinity:
-                                  description: As in Kubernetes.
                                   properties:
                                     preferredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           podAffinityTerm:
-                                            description: As in Kubernetes.
                                             properties:
                                               labelSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -2076,41 +1850,33 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               matchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               mismatchLabelKeys:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               namespaceSelector:
-                                                description: As in Kubernetes.
                                                 properties:
                                                   matchExpressions:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       properties:
                                                         key:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         operator:
-                                                          description: As in Kubernetes.
                                                           maxLength: 4096
                                                           type: string
                                                         values:
-                                                          description: As in Kubernetes.
                                                           items:
                                                             maxLength: 4096
                                                             type: string
@@ -2126,26 +1892,22 @@ spec:
                                                     additionalProperties:
                                                       maxLength: 4096
                                                       type: string
-                                                    description: As in Kubernetes.
                                                     maxProperties: 64
                                                     type: object
                                                 type: object
                                               namespaces:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
                                                 maxItems: 64
                                                 type: array
                                               topologyKey:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                             required:
                                             - topologyKey
                                             type: object
                                           weight:
-                                            description: As in Kubernetes.
                                             format: int32
                                             type: integer
                                         required:
@@ -2155,26 +1917,20 @@ spec:
                                       maxItems: 64
                                       type: array
                                     requiredDuringSchedulingIgnoredDuringExecution:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           labelSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -2190,41 +1946,33 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           matchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           mismatchLabelKeys:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           namespaceSelector:
-                                            description: As in Kubernetes.
                                             properties:
                                               matchExpressions:
-                                                description: As in Kubernetes.
                                                 items:
                                                   properties:
                                                     key:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     operator:
-                                                      description: As in Kubernetes.
                                                       maxLength: 4096
                                                       type: string
                                                     values:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         maxLength: 4096
                                                         type: string
@@ -2240,19 +1988,16 @@ spec:
                                                 additionalProperties:
                                                   maxLength: 4096
                                                   type: string
-                                                description: As in Kubernetes.
                                                 maxProperties: 64
                                                 type: object
                                             type: object
                                           namespaces:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
                                             maxItems: 64
                                             type: array
                                           topologyKey:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
@@ -2279,23 +2024,18 @@ spec:
                               items:
                                 properties:
                                   effect:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   tolerationSeconds:
-                                    description: As in Kubernetes.
                                     format: int64
                                     type: integer
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 type: object
@@ -2306,22 +2046,17 @@ spec:
                               items:
                                 properties:
                                   labelSelector:
-                                    description: As in Kubernetes.
                                     properties:
                                       matchExpressions:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             key:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                             operator:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                             values:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
@@ -2337,39 +2072,31 @@ spec:
                                         additionalProperties:
                                           maxLength: 4096
                                           type: string
-                                        description: As in Kubernetes.
                                         maxProperties: 64
                                         type: object
                                     type: object
                                   matchLabelKeys:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
                                     maxItems: 64
                                     type: array
                                   maxSkew:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   minDomains:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   nodeAffinityPolicy:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   nodeTaintsPolicy:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   topologyKey:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   whenUnsatisfiable:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -2463,15 +2190,12 @@ spec:
                     description: CPU and memory of each DataNode. Java's heap can take half of the memory limit. A change restarts the DataNodes one by one.
                     properties:
                       claims:
-                        description: As in Kubernetes.
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             request:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -2488,7 +2212,6 @@ spec:
                           maxLength: 64
                           pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
-                        description: As in Kubernetes.
                         maxProperties: 64
                         type: object
                       requests:
@@ -2500,7 +2223,6 @@ spec:
                           maxLength: 64
                           pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                           x-kubernetes-int-or-string: true
-                        description: As in Kubernetes.
                         maxProperties: 64
                         type: object
                     type: object
@@ -2512,29 +2234,22 @@ spec:
                         description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                         properties:
                           nodeAffinity:
-                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     preference:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2547,19 +2262,15 @@ spec:
                                           maxItems: 64
                                           type: array
                                         matchFields:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2573,7 +2284,6 @@ spec:
                                           type: array
                                       type: object
                                     weight:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -2583,26 +2293,20 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 properties:
                                   nodeSelectorTerms:
-                                    description: As in Kubernetes.
                                     items:
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2615,19 +2319,15 @@ spec:
                                           maxItems: 64
                                           type: array
                                         matchFields:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2647,32 +2347,24 @@ spec:
                                 type: object
                             type: object
                           podAffinity:
-                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     podAffinityTerm:
-                                      description: As in Kubernetes.
                                       properties:
                                         labelSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2688,41 +2380,33 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         mismatchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         namespaceSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2738,26 +2422,22 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         topologyKey:
-                                          description: As in Kubernetes.
                                           maxLength: 4096
                                           type: string
                                       required:
                                       - topologyKey
                                       type: object
                                     weight:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -2767,26 +2447,20 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2802,41 +2476,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -2852,19 +2518,16 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -2874,32 +2537,24 @@ spec:
                                 type: array
                             type: object
                           podAntiAffinity:
-                            description: As in Kubernetes.
                             properties:
                               preferredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     podAffinityTerm:
-                                      description: As in Kubernetes.
                                       properties:
                                         labelSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2915,41 +2570,33 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         matchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         mismatchLabelKeys:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         namespaceSelector:
-                                          description: As in Kubernetes.
                                           properties:
                                             matchExpressions:
-                                              description: As in Kubernetes.
                                               items:
                                                 properties:
                                                   key:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   operator:
-                                                    description: As in Kubernetes.
                                                     maxLength: 4096
                                                     type: string
                                                   values:
-                                                    description: As in Kubernetes.
                                                     items:
                                                       maxLength: 4096
                                                       type: string
@@ -2965,26 +2612,22 @@ spec:
                                               additionalProperties:
                                                 maxLength: 4096
                                                 type: string
-                                              description: As in Kubernetes.
                                               maxProperties: 64
                                               type: object
                                           type: object
                                         namespaces:
-                                          description: As in Kubernetes.
                                           items:
                                             maxLength: 4096
                                             type: string
                                           maxItems: 64
                                           type: array
                                         topologyKey:
-                                          description: As in Kubernetes.
                                           maxLength: 4096
                                           type: string
                                       required:
                                       - topologyKey
                                       type: object
                                     weight:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                   required:
@@ -2994,26 +2637,20 @@ spec:
                                 maxItems: 64
                                 type: array
                               requiredDuringSchedulingIgnoredDuringExecution:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3029,41 +2666,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3079,19 +2708,16 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -3118,23 +2744,18 @@ spec:
                         items:
                           properties:
                             effect:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             key:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             operator:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             tolerationSeconds:
-                              description: As in Kubernetes.
                               format: int64
                               type: integer
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           type: object
@@ -3145,22 +2766,17 @@ spec:
                         items:
                           properties:
                             labelSelector:
-                              description: As in Kubernetes.
                               properties:
                                 matchExpressions:
-                                  description: As in Kubernetes.
                                   items:
                                     properties:
                                       key:
-                                        description: As in Kubernetes.
                                         maxLength: 4096
                                         type: string
                                       operator:
-                                        description: As in Kubernetes.
                                         maxLength: 4096
                                         type: string
                                       values:
-                                        description: As in Kubernetes.
                                         items:
                                           maxLength: 4096
                                           type: string
@@ -3176,39 +2792,31 @@ spec:
                                   additionalProperties:
                                     maxLength: 4096
                                     type: string
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             matchLabelKeys:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             maxSkew:
-                              description: As in Kubernetes.
                               format: int32
                               type: integer
                             minDomains:
-                              description: As in Kubernetes.
                               format: int32
                               type: integer
                             nodeAffinityPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             nodeTaintsPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             topologyKey:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             whenUnsatisfiable:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -3383,7 +2991,6 @@ spec:
                 items:
                   properties:
                     name:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                   required:
@@ -3693,15 +3300,12 @@ spec:
                 description: CPU and memory of each server. A change restarts the pods one by one.
                 properties:
                   claims:
-                    description: As in Kubernetes.
                     items:
                       properties:
                         name:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         request:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       required:
@@ -3718,7 +3322,6 @@ spec:
                       maxLength: 64
                       pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
-                    description: As in Kubernetes.
                     maxProperties: 64
                     type: object
                   requests:
@@ -3730,7 +3333,6 @@ spec:
                       maxLength: 64
                       pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                       x-kubernetes-int-or-string: true
-                    description: As in Kubernetes.
                     maxProperties: 64
                     type: object
                 type: object
@@ -3742,29 +3344,22 @@ spec:
                     description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                     properties:
                       nodeAffinity:
-                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 preference:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3777,19 +3372,15 @@ spec:
                                       maxItems: 64
                                       type: array
                                     matchFields:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3803,7 +3394,6 @@ spec:
                                       type: array
                                   type: object
                                 weight:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -3813,26 +3403,20 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             properties:
                               nodeSelectorTerms:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3845,19 +3429,15 @@ spec:
                                       maxItems: 64
                                       type: array
                                     matchFields:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -3877,32 +3457,24 @@ spec:
                             type: object
                         type: object
                       podAffinity:
-                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 podAffinityTerm:
-                                  description: As in Kubernetes.
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3918,41 +3490,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -3968,26 +3532,22 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -3997,26 +3557,20 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 labelSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4032,41 +3586,33 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 mismatchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 namespaceSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4082,19 +3628,16 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 topologyKey:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -4104,32 +3647,24 @@ spec:
                             type: array
                         type: object
                       podAntiAffinity:
-                        description: As in Kubernetes.
                         properties:
                           preferredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 podAffinityTerm:
-                                  description: As in Kubernetes.
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -4145,41 +3680,33 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     mismatchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     namespaceSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -4195,26 +3722,22 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     namespaces:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - topologyKey
                                   type: object
                                 weight:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                               required:
@@ -4224,26 +3747,20 @@ spec:
                             maxItems: 64
                             type: array
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            description: As in Kubernetes.
                             items:
                               properties:
                                 labelSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4259,41 +3776,33 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 matchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 mismatchLabelKeys:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 namespaceSelector:
-                                  description: As in Kubernetes.
                                   properties:
                                     matchExpressions:
-                                      description: As in Kubernetes.
                                       items:
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           operator:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           values:
-                                            description: As in Kubernetes.
                                             items:
                                               maxLength: 4096
                                               type: string
@@ -4309,19 +3818,16 @@ spec:
                                       additionalProperties:
                                         maxLength: 4096
                                         type: string
-                                      description: As in Kubernetes.
                                       maxProperties: 64
                                       type: object
                                   type: object
                                 namespaces:
-                                  description: As in Kubernetes.
                                   items:
                                     maxLength: 4096
                                     type: string
                                   maxItems: 64
                                   type: array
                                 topologyKey:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -4348,23 +3854,18 @@ spec:
                     items:
                       properties:
                         effect:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         key:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         operator:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         tolerationSeconds:
-                          description: As in Kubernetes.
                           format: int64
                           type: integer
                         value:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       type: object
@@ -4375,22 +3876,17 @@ spec:
                     items:
                       properties:
                         labelSelector:
-                          description: As in Kubernetes.
                           properties:
                             matchExpressions:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   key:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   operator:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   values:
-                                    description: As in Kubernetes.
                                     items:
                                       maxLength: 4096
                                       type: string
@@ -4406,39 +3902,31 @@ spec:
                               additionalProperties:
                                 maxLength: 4096
                                 type: string
-                              description: As in Kubernetes.
                               maxProperties: 64
                               type: object
                           type: object
                         matchLabelKeys:
-                          description: As in Kubernetes.
                           items:
                             maxLength: 4096
                             type: string
                           maxItems: 64
                           type: array
                         maxSkew:
-                          description: As in Kubernetes.
                           format: int32
                           type: integer
                         minDomains:
-                          description: As in Kubernetes.
                           format: int32
                           type: integer
                         nodeAffinityPolicy:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         nodeTaintsPolicy:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         topologyKey:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                         whenUnsatisfiable:
-                          description: As in Kubernetes.
                           maxLength: 4096
                           type: string
                       required:
@@ -4916,15 +4404,12 @@ spec:
                             description: CPU and memory of each worker. A memory limit should be at least 512Mi. A change replaces the workers one by one.
                             properties:
                               claims:
-                                description: As in Kubernetes.
                                 items:
                                   properties:
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     request:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -4941,7 +4426,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                               requests:
@@ -4953,7 +4437,6 @@ spec:
                                   maxLength: 64
                                   pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                   x-kubernetes-int-or-string: true
-                                description: As in Kubernetes.
                                 maxProperties: 64
                                 type: object
                             type: object
@@ -4965,29 +4448,22 @@ spec:
                                 description: Replaces the default affinity, which prefers nodes without another pod of this kind.
                                 properties:
                                   nodeAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             preference:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5000,19 +4476,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5026,7 +4498,6 @@ spec:
                                                   type: array
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -5036,26 +4507,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         properties:
                                           nodeSelectorTerms:
-                                            description: As in Kubernetes.
                                             items:
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5068,19 +4533,15 @@ spec:
                                                   maxItems: 64
                                                   type: array
                                                 matchFields:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5100,32 +4561,24 @@ spec:
                                         type: object
                                     type: object
                                   podAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5141,41 +4594,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5191,26 +4636,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -5220,26 +4661,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5255,41 +4690,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5305,19 +4732,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -5327,32 +4751,24 @@ spec:
                                         type: array
                                     type: object
                                   podAntiAffinity:
-                                    description: As in Kubernetes.
                                     properties:
                                       preferredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             podAffinityTerm:
-                                              description: As in Kubernetes.
                                               properties:
                                                 labelSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5368,41 +4784,33 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 matchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 mismatchLabelKeys:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 namespaceSelector:
-                                                  description: As in Kubernetes.
                                                   properties:
                                                     matchExpressions:
-                                                      description: As in Kubernetes.
                                                       items:
                                                         properties:
                                                           key:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           operator:
-                                                            description: As in Kubernetes.
                                                             maxLength: 4096
                                                             type: string
                                                           values:
-                                                            description: As in Kubernetes.
                                                             items:
                                                               maxLength: 4096
                                                               type: string
@@ -5418,26 +4826,22 @@ spec:
                                                       additionalProperties:
                                                         maxLength: 4096
                                                         type: string
-                                                      description: As in Kubernetes.
                                                       maxProperties: 64
                                                       type: object
                                                   type: object
                                                 namespaces:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     maxLength: 4096
                                                     type: string
                                                   maxItems: 64
                                                   type: array
                                                 topologyKey:
-                                                  description: As in Kubernetes.
                                                   maxLength: 4096
                                                   type: string
                                               required:
                                               - topologyKey
                                               type: object
                                             weight:
-                                              description: As in Kubernetes.
                                               format: int32
                                               type: integer
                                           required:
@@ -5447,26 +4851,20 @@ spec:
                                         maxItems: 64
                                         type: array
                                       requiredDuringSchedulingIgnoredDuringExecution:
-                                        description: As in Kubernetes.
                                         items:
                                           properties:
                                             labelSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5482,41 +4880,33 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             matchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             mismatchLabelKeys:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             namespaceSelector:
-                                              description: As in Kubernetes.
                                               properties:
                                                 matchExpressions:
-                                                  description: As in Kubernetes.
                                                   items:
                                                     properties:
                                                       key:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       operator:
-                                                        description: As in Kubernetes.
                                                         maxLength: 4096
                                                         type: string
                                                       values:
-                                                        description: As in Kubernetes.
                                                         items:
                                                           maxLength: 4096
                                                           type: string
@@ -5532,19 +4922,16 @@ spec:
                                                   additionalProperties:
                                                     maxLength: 4096
                                                     type: string
-                                                  description: As in Kubernetes.
                                                   maxProperties: 64
                                                   type: object
                                               type: object
                                             namespaces:
-                                              description: As in Kubernetes.
                                               items:
                                                 maxLength: 4096
                                                 type: string
                                               maxItems: 64
                                               type: array
                                             topologyKey:
-                                              description: As in Kubernetes.
                                               maxLength: 4096
                                               type: string
                                           required:
@@ -5571,23 +4958,18 @@ spec:
                                 items:
                                   properties:
                                     effect:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     operator:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     tolerationSeconds:
-                                      description: As in Kubernetes.
                                       format: int64
                                       type: integer
                                     value:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   type: object
@@ -5598,22 +4980,17 @@ spec:
                                 items:
                                   properties:
                                     labelSelector:
-                                      description: As in Kubernetes.
                                       properties:
                                         matchExpressions:
-                                          description: As in Kubernetes.
                                           items:
                                             properties:
                                               key:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               operator:
-                                                description: As in Kubernetes.
                                                 maxLength: 4096
                                                 type: string
                                               values:
-                                                description: As in Kubernetes.
                                                 items:
                                                   maxLength: 4096
                                                   type: string
@@ -5629,39 +5006,31 @@ spec:
                                           additionalProperties:
                                             maxLength: 4096
                                             type: string
-                                          description: As in Kubernetes.
                                           maxProperties: 64
                                           type: object
                                       type: object
                                     matchLabelKeys:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     maxSkew:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     minDomains:
-                                      description: As in Kubernetes.
                                       format: int32
                                       type: integer
                                     nodeAffinityPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     nodeTaintsPolicy:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     topologyKey:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     whenUnsatisfiable:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
@@ -5919,57 +5288,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -6009,75 +5365,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -6090,35 +5430,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6127,7 +5459,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -6138,7 +5469,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -6150,28 +5480,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -6179,40 +5503,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6232,18 +5546,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -6257,77 +5567,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -6372,57 +5665,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -6462,75 +5742,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -6543,35 +5807,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6580,7 +5836,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -6591,7 +5846,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -6603,28 +5857,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -6632,40 +5880,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -6685,18 +5923,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -6710,77 +5944,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -6807,57 +6024,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -6897,75 +6101,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -6978,35 +6166,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7015,7 +6195,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -7026,7 +6205,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -7038,28 +6216,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -7067,40 +6239,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7120,18 +6282,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -7145,77 +6303,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -7260,57 +6401,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -7350,75 +6478,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -7431,35 +6543,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7468,7 +6572,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -7479,7 +6582,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -7491,28 +6593,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -7520,40 +6616,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7573,18 +6659,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -7598,77 +6680,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -7720,57 +6785,44 @@ spec:
                         items:
                           properties:
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             value:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             valueFrom:
-                              description: As in Kubernetes.
                               properties:
                                 configMapKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
                                   - name
                                   type: object
                                 fieldRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     fieldPath:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                   required:
                                   - fieldPath
                                   type: object
                                 secretKeyRef:
-                                  description: As in Kubernetes.
                                   properties:
                                     key:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     name:
-                                      description: As in Kubernetes.
                                       maxLength: 4096
                                       type: string
                                     optional:
-                                      description: As in Kubernetes.
                                       type: boolean
                                   required:
                                   - key
@@ -7810,75 +6862,59 @@ spec:
                         items:
                           properties:
                             args:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             command:
-                              description: As in Kubernetes.
                               items:
                                 maxLength: 4096
                                 type: string
                               maxItems: 64
                               type: array
                             env:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   value:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   valueFrom:
-                                    description: As in Kubernetes.
                                     properties:
                                       configMapKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
                                         - name
                                         type: object
                                       fieldRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           fieldPath:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                         required:
                                         - fieldPath
                                         type: object
                                       secretKeyRef:
-                                        description: As in Kubernetes.
                                         properties:
                                           key:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           name:
-                                            description: As in Kubernetes.
                                             maxLength: 4096
                                             type: string
                                           optional:
-                                            description: As in Kubernetes.
                                             type: boolean
                                         required:
                                         - key
@@ -7891,35 +6927,27 @@ spec:
                               maxItems: 64
                               type: array
                             image:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             imagePullPolicy:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             ports:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   containerPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   hostPort:
-                                    description: As in Kubernetes.
                                     format: int32
                                     type: integer
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   protocol:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -7928,7 +6956,6 @@ spec:
                               maxItems: 64
                               type: array
                             resources:
-                              description: As in Kubernetes.
                               properties:
                                 limits:
                                   additionalProperties:
@@ -7939,7 +6966,6 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                                 requests:
@@ -7951,28 +6977,22 @@ spec:
                                     maxLength: 64
                                     pattern: ^\s*[+-]?[0-9]*(\.[0-9]*)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?\s*$
                                     x-kubernetes-int-or-string: true
-                                  description: As in Kubernetes.
                                   maxProperties: 64
                                   type: object
                               type: object
                             securityContext:
-                              description: As in Kubernetes.
                               properties:
                                 allowPrivilegeEscalation:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 capabilities:
-                                  description: As in Kubernetes.
                                   properties:
                                     add:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
                                       maxItems: 64
                                       type: array
                                     drop:
-                                      description: As in Kubernetes.
                                       items:
                                         maxLength: 4096
                                         type: string
@@ -7980,40 +7000,30 @@ spec:
                                       type: array
                                   type: object
                                 privileged:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 readOnlyRootFilesystem:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsGroup:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                                 runAsNonRoot:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 runAsUser:
-                                  description: As in Kubernetes.
                                   format: int64
                                   type: integer
                               type: object
                             volumeMounts:
-                              description: As in Kubernetes.
                               items:
                                 properties:
                                   mountPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   name:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                   readOnly:
-                                    description: As in Kubernetes.
                                     type: boolean
                                   subPath:
-                                    description: As in Kubernetes.
                                     maxLength: 4096
                                     type: string
                                 required:
@@ -8033,18 +7043,14 @@ spec:
                         items:
                           properties:
                             mountPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             readOnly:
-                              description: As in Kubernetes.
                               type: boolean
                             subPath:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                           required:
@@ -8058,77 +7064,60 @@ spec:
                         items:
                           properties:
                             configMap:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 name:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                               required:
                               - name
                               type: object
                             emptyDir:
-                              description: As in Kubernetes.
                               properties:
                                 medium:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 sizeLimit:
                                   anyOf:
                                   - type: integer
                                   - type: string
-                                  description: As in Kubernetes.
                                   maxLength: 64
                                   x-kubernetes-int-or-string: true
                               type: object
                             hostPath:
-                              description: As in Kubernetes.
                               properties:
                                 path:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                                 type:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - path
                               type: object
                             name:
-                              description: As in Kubernetes.
                               maxLength: 4096
                               type: string
                             persistentVolumeClaim:
-                              description: As in Kubernetes.
                               properties:
                                 claimName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
                               - claimName
                               type: object
                             secret:
-                              description: As in Kubernetes.
                               properties:
                                 defaultMode:
-                                  description: As in Kubernetes.
                                   format: int32
                                   type: integer
                                 optional:
-                                  description: As in Kubernetes.
                                   type: boolean
                                 secretName:
-                                  description: As in Kubernetes.
                                   maxLength: 4096
                                   type: string
                               required:
@@ -8478,27 +7467,21 @@ spec:
                 items:
                   properties:
                     lastTransitionTime:
-                      description: As in Kubernetes.
                       format: date-time
                       type: string
                     message:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     observedGeneration:
-                      description: As in Kubernetes.
                       format: int64
                       type: integer
                     reason:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     status:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                     type:
-                      description: As in Kubernetes.
                       maxLength: 4096
                       type: string
                   required:

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use crate::definition::{AS_IN_KUBERNETES, DefinitionError, metadatacluster};
+use crate::definition::{DefinitionError, metadatacluster};
 
 /// These texts are copied into docs/reference/resource.md, so their links start from there.
 const INTRODUCTION: &str = include_str!("introduction.md");
@@ -45,10 +45,8 @@ pub fn metadatacluster_markdown() -> Result<String, DefinitionError> {
 fn write_rows(out: &mut String, prefix: &str, schema: &Value) {
     for (name, field) in schema.get("properties").and_then(Value::as_object).into_iter().flatten() {
         let path = format!("{prefix}{name}");
-        let text = field.get("description").and_then(Value::as_str).unwrap_or_default();
-        if text == AS_IN_KUBERNETES {
-            continue;
-        }
+        // The fields of Kubernetes' types have no description.
+        let Some(text) = field["description"].as_str() else { continue };
         let text = text.replace("\n\n", " ").replace('\n', " ").replace('|', "\\|");
         let default = match field.get("default") {
             // The reference lists the defaults of an object's fields instead.
