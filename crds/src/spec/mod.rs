@@ -23,6 +23,8 @@ mod tablestore;
 mod tablestore_times;
 mod teams;
 pub mod templates;
+#[cfg(test)]
+mod tests;
 
 use k8s_openapi::api::core::v1::{LocalObjectReference, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;

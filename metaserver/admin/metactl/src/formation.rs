@@ -10,7 +10,6 @@ use futures::future::try_join_all;
 use metafs_admin_api::{ErrorCode, Format, InitRequest, NodeId, Phase, Status, VotersRequest};
 use metafs_backup::copy::STILL_CHECKING;
 use metafs_namespace::Settings;
-use metafs_namespace::features::SETTINGS_IN_BACKUP;
 
 use crate::backup_status::await_resumed_restore;
 use crate::cluster_client::ClusterClient;
@@ -78,9 +77,7 @@ pub async fn form(
     }
     let receiver = statuses.first().context("pass at least one server")?;
     let format = first_format(&statuses, format)?;
-    if !format.is_some_and(|format| format.has(SETTINGS_IN_BACKUP)) {
-        settings.inherit.clear();
-    }
+    settings.limit_inherit_to(format.unwrap_or(Format::V3));
     let request = InitRequest {
         format,
         cluster_id: cluster_id(statuses.iter().filter_map(|status| status.cluster_id.as_ref()))?,

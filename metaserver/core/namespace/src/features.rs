@@ -2,8 +2,8 @@
 
 use metafs_format::{Feature, Format};
 
-/// [`crate::Settings::min_block_size`].
-pub const MIN_BLOCK_SIZE: Feature = Feature { format: Format::V4, name: "minBlockSize" };
+// The rows of the settings define their own features.
+pub use crate::settings::features::*;
 
 /// [`crate::inode::Inode::storage_policy`], and the mutation that sets it.
 pub const STORAGE_POLICY: Feature = Feature { format: Format::V4, name: "A stored storage policy" };
@@ -36,19 +36,6 @@ pub const RESERVED_SPACE: Feature = Feature { format: Format::V4, name: "Reserve
 
 /// [`crate::inode::Inode::type_quotas`], and the mutation that sets them.
 pub const TYPE_QUOTA: Feature = Feature { format: Format::V4, name: "A quota by storage type" };
-
-/// [`crate::Settings::access_time_precision_ms`], and the operation that records an access.
-pub const ACCESS_TIMES: Feature = Feature { format: Format::V4, name: "accessTimePrecisionMs" };
-
-/// [`crate::Settings::empty_trash`], and its default in a new cluster.
-pub const EMPTY_TRASH: Feature = Feature { format: Format::V4, name: "emptyTrash" };
-
-/// [`crate::Settings::trash_checkpoint_interval_minutes`].
-pub const TRASH_CHECKPOINTS: Feature =
-    Feature { format: Format::V4, name: "trashCheckpointIntervalMinutes" };
-
-/// [`crate::Settings::proxy_users`].
-pub const PROXY_USERS: Feature = Feature { format: Format::V4, name: "proxyUsers" };
 
 /// Mutations accept paths below `/.reserved/raw` and `/.reserved/.inodes`.
 pub const RESERVED_PATHS: Feature = Feature { format: Format::V4, name: "A reserved path" };
@@ -84,23 +71,11 @@ pub const BACKUP_LAG: Feature = Feature { format: Format::V5, name: "The lag of 
 /// [`crate::settings::S3Location::kms_key_id`].
 pub const KMS_KEY: Feature = Feature { format: Format::V5, name: "backup.s3.kmsKeyId" };
 
-/// [`crate::settings::BackupSettings`].
-pub const BACKUP_SETTINGS: Feature = Feature { format: Format::V4, name: "backup" };
-
 /// Kept trees and the trash age by running time; see [`crate::state::time_jumps`].
 pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The running time" };
 
 /// The backup contains the settings, and [`crate::Settings::inherit`] takes them from it.
 pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inherit" };
-
-/// [`crate::Settings::user_weights`].
-pub const USER_WEIGHTS: Feature = Feature { format: Format::V5, name: "userWeights" };
-
-/// [`crate::Settings::teams`].
-pub const TEAMS: Feature = Feature { format: Format::V5, name: "teams" };
-
-/// [`crate::Settings::account_users`].
-pub const ACCOUNT_USERS: Feature = Feature { format: Format::V5, name: "accountUsers" };
 
 /// A finished restore can begin again, to load what its backup has gained since.
 pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resumed restore" };
@@ -108,9 +83,6 @@ pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resu
 /// The policies for SSD and NVDIMM, and the counts of all storage types besides DISK.
 pub const STORAGE_TYPES: Feature =
     Feature { format: Format::V5, name: "A storage policy for SSD or NVDIMM" };
-
-/// [`crate::Settings::undelete`], and the rows and commands of [`crate::undelete`].
-pub const UNDELETE: Feature = Feature { format: Format::V4, name: "undelete" };
 
 /// The settings, rows and operations of [`crate::block_backup`].
 pub const BLOCK_BACKUP: Feature = Feature { format: Format::V5, name: "backup.blocks" };
@@ -120,12 +92,6 @@ pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage poli
 
 /// The rows and operations of [`crate::snapshots`].
 pub const SNAPSHOTS: Feature = Feature { format: Format::V5, name: "A directory snapshot" };
-
-/// [`crate::Settings::snapshot_schedules`].
-pub const SNAPSHOT_SCHEDULES: Feature = Feature { format: Format::V5, name: "snapshotSchedules" };
-
-/// [`crate::Settings::events`].
-pub const EVENTS: Feature = Feature { format: Format::V5, name: "events" };
 
 /// The record and the operations of [`crate::move_in`].
 pub const MOVE_IN: Feature = Feature { format: Format::V5, name: "A move from HDFS" };

@@ -1,6 +1,7 @@
 //! The stored forms of rows and commands: which fields are in their tails, and since when.
 //!
-//! [`metafs_format::Form`] explains the encoding. A tag keeps its meaning for ever.
+//! [`metafs_format::Form`] explains the encoding. A tag keeps its meaning for ever. The tags of
+//! the settings are in `settings/rows.rs`.
 
 use metafs_format::{Feature, Form, FormError, form};
 
@@ -13,11 +14,9 @@ use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
-    ACCESS_TIMES, ACCOUNT_USERS, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_SETTINGS, BLOCK_BACKUP,
-    BLOCK_FLOOR, DIFFERENCES, EMPTY_TRASH, EVENTS, GIVE_UP_BLOCK, KMS_KEY, MIN_BLOCK_SIZE, MOVE_IN,
-    MOVE_OUT, PROXY_USERS, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SETTINGS_IN_BACKUP,
-    SNAPSHOT_SCHEDULES, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TEAMS, TIERS, TOKENS,
-    TRASH_CHECKPOINTS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_WEIGHTS,
+    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BLOCK_BACKUP, BLOCK_FLOOR, DIFFERENCES,
+    GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
+    SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -28,7 +27,7 @@ use crate::quota::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
     BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, EventSettings, ProxyUser,
-    S3Location, Settings, SnapshotSchedule, Team, UndeleteSettings,
+    S3Location, SnapshotSchedule, Team, UndeleteSettings,
 };
 use crate::snapshots::saved::{Lost, Merge, Saved};
 use crate::snapshots::{Sharing, Snapshot, SnapshotFields, SnapshotRef};
@@ -40,22 +39,6 @@ use crate::tokens::token_keys::Keys;
 use crate::tokens::{StoredToken, TokenOp};
 use crate::undelete::{Deletion, KeptTotals};
 
-form!(Settings {
-    1 => min_block_size since MIN_BLOCK_SIZE,
-    2 => access_time_precision_ms since ACCESS_TIMES,
-    3 => empty_trash since EMPTY_TRASH,
-    4 => trash_checkpoint_interval_minutes since TRASH_CHECKPOINTS,
-    5 => proxy_users since PROXY_USERS,
-    6 => backup since BACKUP_SETTINGS,
-    7 => undelete since UNDELETE,
-    8 => inherit since SETTINGS_IN_BACKUP,
-    9 => user_weights since USER_WEIGHTS,
-    10 => teams since TEAMS,
-    14 => account_users since ACCOUNT_USERS,
-    15 => snapshot_schedules since SNAPSHOT_SCHEDULES,
-    16 => events since EVENTS,
-    17 => move_in since MOVE_IN,
-} from_format_1 heads::settings);
 form!(State {
     1 => format since Feature::FORMAT_VERSION,
     2 => keys_version since TOKENS,

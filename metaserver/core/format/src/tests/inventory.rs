@@ -8,7 +8,8 @@ use std::fs;
 use std::path::Path;
 
 use quote::ToTokens;
-use syn::{Attribute, Fields, Item};
+use syn::parse::ParseStream;
+use syn::{Attribute, Expr, Field, Fields, Ident, Item, LitInt, LitStr, Token};
 
 use crate::Format;
 
@@ -58,6 +59,51 @@ fn describe_fields(name: &str, fields: &Fields) -> Vec<String> {
     others.chain([format!("{name} ({head})")]).collect()
 }
 
+/// Reads the rows of one section of `settings!`. `start` reads what the stored form depends on.
+fn setting_rows<T>(
+    input: ParseStream,
+    start: fn(ParseStream) -> syn::Result<T>,
+) -> syn::Result<Vec<T>> {
+    let section;
+    input.parse::<Ident>()?;
+    syn::braced!(section in input);
+    let mut rows = Vec::new();
+    while !section.is_empty() {
+        section.call(Attribute::parse_outer)?;
+        rows.push(start(&section)?);
+        while section.parse::<Option<Token![,]>>()?.is_some() {
+            section.parse::<Expr>()?;
+        }
+        section.parse::<Token![;]>()?;
+    }
+    Ok(rows)
+}
+
+/// The lines of the struct, the `form!` and the features that `settings!` defines.
+fn describe_settings(input: ParseStream) -> syn::Result<Vec<String>> {
+    let head = setting_rows(input, |row| {
+        let field = row.call(Field::parse_named)?;
+        let _: (Token![=], Expr) = (row.parse()?, row.parse()?);
+        Ok(format!("{}: {}", text(&field.ident), text(&field.ty)))
+    })?;
+    let tail = setting_rows(input, |row| {
+        let (tag, _): (LitInt, Token![=>]) = (row.parse()?, row.parse()?);
+        let field = row.call(Field::parse_named)?;
+        let _: (Token![,], LitStr, Token![,]) = (row.parse()?, row.parse()?, row.parse()?);
+        let (_since, feature): (Ident, Ident) = (row.parse()?, row.parse()?);
+        let name = text(&field.ident);
+        let mut lines = vec![
+            format!("Settings + {name}: {}", text(&field.ty)),
+            format!("Settings tail {tag} => {name} since {feature}"),
+        ];
+        if row.parse::<Option<Token![=]>>()?.is_some() {
+            lines.push(format!("{feature} needs Format::{}", row.parse::<Ident>()?));
+        }
+        Ok(lines)
+    })?;
+    Ok(tail.into_iter().flatten().chain([format!("Settings ({})", head.join(", "))]).collect())
+}
+
 fn describe(item: &Item) -> Vec<String> {
     match item {
         Item::Struct(item) if is_form(&item.attrs) => {
@@ -93,6 +139,9 @@ fn describe(item: &Item) -> Vec<String> {
             let is_key = |word: &str| word.starts_with("0x") || word.starts_with("b\"");
             let keys = words.windows(3).filter(|words| words[1] == "=" && is_key(words[2]));
             keys.map(|words| words.join(" ")).collect()
+        }
+        Item::Macro(item) if item.mac.path.is_ident("settings") => {
+            item.mac.parse_body_with(describe_settings).unwrap()
         }
         Item::Mod(item) if !attributes(&item.attrs, "cfg").contains("test") => {
             item.content.iter().flat_map(|(_, items)| items).flat_map(describe).collect()

@@ -1,7 +1,7 @@
 //! The replicated settings, which all servers share and which change without a restart.
 //!
 //! The operator or `metactl` writes them as one value through the admin API. A server serves no
-//! clients before it has applied the first one.
+//! clients before it has applied the first one. `rows.rs` declares each setting.
 
 mod backup;
 mod block_backup;
@@ -9,24 +9,26 @@ mod datanodes;
 mod events;
 mod hours;
 mod inheritance;
+mod kept;
 mod location;
 mod proxy_user;
+mod row;
+mod rows;
 mod schedules;
 mod tablestore;
 mod teams;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metafs_format::tail::in_text_only;
 use metafs_format::{Feature, Form as _, Format};
 use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
-use crate::features::{ACCOUNT_USERS, BACKUP_SETTINGS, BLOCK_BACKUP, SETTINGS_IN_BACKUP};
+use crate::features::{ACCOUNT_USERS, BACKUP_SETTINGS, BLOCK_BACKUP};
 use crate::permission::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
@@ -34,11 +36,15 @@ pub use block_backup::{BlockBackupSettings, BlockPlace, MIN_BANDWIDTH};
 pub use datanodes::{BALANCER_USER, DatanodeSettings, HostSettings, Service};
 pub use events::{EventSettings, MIN_EVENT_BYTES};
 pub use hours::Hours;
+pub use kept::{Keeps, KeptField, kept_fields};
 pub use location::{
     AzureLocation, DirectoryLocation, GcsLocation, Identity, Location, S3Location,
     TablestoreLocation,
 };
 pub use proxy_user::ProxyUser;
+pub use row::{Absence, HdfsProperty, Row, Syntax};
+pub(crate) use rows::features;
+pub use rows::{ROWS, Rows, Settings};
 pub use schedules::{MAX_INTERVAL_SECONDS, MAX_KEEP, MAX_SCHEDULES, SnapshotSchedule};
 pub use tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 pub use teams::{MAX_TEAMS, Team, check_account};
@@ -65,150 +71,6 @@ pub enum DeclaredRole {
 pub struct UndeleteSettings {
     /// How long they can be brought back; 0: not at all.
     pub retention_hours: Hours,
-}
-
-/// The replicated settings. Their JSON form is part of the admin API.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Settings {
-    /// The generation of the resource. Settings with a lower one than the present are ignored.
-    pub generation: u64,
-    /// The logical name in clients' URIs.
-    pub nameservice: String,
-    /// The user who passes all permission checks and owns the root directory.
-    pub superuser: String,
-    /// Members of this group are superusers. The root directory belongs to it.
-    pub supergroup: String,
-    /// Groups by user, primary first. A user without an entry is in the group of the same name.
-    pub groups: BTreeMap<String, Vec<String>>,
-    /// Whether permissions are checked (dfs.permissions.enabled).
-    pub permissions_enabled: bool,
-    /// Limit of a file's inline contents, bytes; at most [`MAX_INLINE_LIMIT`].
-    pub inline_limit: u32,
-    /// Replication of files whose creator specifies none (dfs.replication).
-    pub default_replication: u16,
-    /// Block size of files whose creator specifies none, bytes (dfs.blocksize).
-    pub default_block_size: u64,
-    /// Limit of entries in a directory (dfs.namenode.fs-limits.max-directory-items).
-    pub max_directory_items: u32,
-    /// Limit of xattrs per inode (dfs.namenode.fs-limits.max-xattrs-per-inode).
-    pub max_xattrs_per_inode: u16,
-    /// Limit of an xattr's name and value together, bytes; at most [`MAX_XATTR_SIZE`]
-    /// (dfs.namenode.fs-limits.max-xattr-size).
-    pub max_xattr_size: u32,
-    /// Seconds without a lease renewal after which another client may take over the file (HDFS:
-    /// 60).
-    pub lease_soft_limit_seconds: u32,
-    /// Seconds without a lease renewal after which the cluster closes the file
-    /// (dfs.namenode.lease-hard-limit-sec: 1200).
-    pub lease_hard_limit_seconds: u32,
-    /// Minutes after which checkpoints of the trash expire (fs.trash.interval); 0: no trash.
-    ///
-    /// Clients read it with GETSERVERDEFAULTS.
-    pub trash_interval_minutes: u32,
-    /// Whether client operations are written to the audit log.
-    pub audit_log: bool,
-    /// Names of the members that are observers.
-    pub observers: BTreeSet<String>,
-    /// How long a read waits on an observer for the state that its client has seen, ms.
-    ///
-    /// After that the observer sends the client to the active server.
-    pub observer_wait_ms: u32,
-    /// The resource that manages the roles, such as `MetadataCluster default/demo`.
-    ///
-    /// If there is one, `haadmin` changes roles only with `-forcemanual`.
-    pub roles_managed_by: Option<String>,
-    /// Forced roles by member. Settings of a newer generation replace them.
-    pub forced_roles: BTreeMap<String, DeclaredRole>,
-    /// The older form of a backup in Tablestore. [`Self::backup()`] reads both forms.
-    pub tablestore: Option<Tablestore>,
-    /// Smallest block size of a new file, bytes (dfs.namenode.fs-limits.min-block-size).
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub min_block_size: Option<u64>,
-    /// A read sets an access time that is older than this (dfs.namenode.accesstime.precision).
-    /// `None` or 0: reads set none.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub access_time_precision_ms: Option<u64>,
-    /// Whether the leader empties the trash. `None`: see [`crate::View::empties_trash`].
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub empty_trash: Option<bool>,
-    /// Minutes between checkpoints of the trash (fs.trash.checkpoint.interval). `None`, 0 and
-    /// values above [`Self::trash_interval_minutes`] mean that interval.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub trash_checkpoint_interval_minutes: Option<u32>,
-    /// The users that may act for others, by name (hadoop.proxyuser).
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
-    pub proxy_users: BTreeMap<String, ProxyUser>,
-    /// The backup in any store. [`Self::backup()`] reads both forms.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub backup: Option<BackupSettings>,
-    /// `None`: what is deleted is not kept.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub undelete: Option<UndeleteSettings>,
-    /// The settings that the user has not stated, and that a restored cluster takes from its
-    /// backup. The list is emptied as soon as the cluster knows their values.
-    #[serde(default, skip_serializing_if = "Vec::is_empty", with = "in_text_only")]
-    pub inherit: Vec<String>,
-    /// How much of a busy server these users get, compared with others, whose weight is 1.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
-    pub user_weights: BTreeMap<String, u32>,
-    /// The teams by name.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
-    pub teams: BTreeMap<String, Team>,
-    /// Replaces `security.serviceAccounts.users` of the servers' configuration files.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub account_users: Option<BTreeMap<String, String>>,
-    /// The schedules of snapshots, by name.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "in_text_only")]
-    pub snapshot_schedules: BTreeMap<String, SnapshotSchedule>,
-    /// `None`: no events are kept for inotify.
-    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
-    pub events: Option<EventSettings>,
-    /// The cluster is made for a move from HDFS, so it serves no client while it is empty.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not", with = "in_text_only")]
-    pub move_in: bool,
-}
-
-impl Default for Settings {
-    fn default() -> Self {
-        Self {
-            generation: 0,
-            nameservice: "metafs".into(),
-            superuser: "hdfs".into(),
-            supergroup: "supergroup".into(),
-            groups: BTreeMap::new(),
-            permissions_enabled: true,
-            inline_limit: 64 << 10,
-            default_replication: 3,
-            default_block_size: 128 << 20,
-            max_directory_items: 1 << 20,
-            max_xattrs_per_inode: 32,
-            max_xattr_size: 16 << 10,
-            lease_soft_limit_seconds: 60,
-            lease_hard_limit_seconds: 1200,
-            trash_interval_minutes: 0,
-            audit_log: true,
-            observers: BTreeSet::new(),
-            observer_wait_ms: 2000,
-            roles_managed_by: None,
-            forced_roles: BTreeMap::new(),
-            tablestore: None,
-            min_block_size: None,
-            access_time_precision_ms: None,
-            empty_trash: None,
-            trash_checkpoint_interval_minutes: None,
-            proxy_users: BTreeMap::new(),
-            backup: None,
-            undelete: None,
-            inherit: Vec::new(),
-            user_weights: BTreeMap::new(),
-            teams: BTreeMap::new(),
-            account_users: None,
-            snapshot_schedules: BTreeMap::new(),
-            events: None,
-            move_in: false,
-        }
-    }
 }
 
 impl Settings {
@@ -319,10 +181,7 @@ impl Settings {
             // Nothing is held back, as the configuration files have the same users.
             self.account_users = None;
         }
-        if !format.has(SETTINGS_IN_BACKUP) {
-            // Nothing is held back, as no backup of this format has settings.
-            self.inherit.clear();
-        }
+        self.limit_inherit_to(format);
         if let Some(backup) = self.backup.as_mut().filter(|_| !format.has(BLOCK_BACKUP)) {
             backup.blocks.take_if(|blocks| !blocks.enabled);
         }

@@ -1,0 +1,192 @@
+//! What a row of [`super::rows`] can say about its setting.
+
+use std::ops::RangeInclusive;
+
+use metafs_format::Format;
+
+use super::Settings;
+use super::kept::{Keeps, KeptField};
+
+/// The declaration of one setting.
+pub struct Row {
+    /// As in the JSON form.
+    pub name: &'static str,
+    /// The doc comment, which the manual shows too.
+    pub meaning: &'static str,
+    /// The first format version that has the setting.
+    pub format: Format,
+    pub absence: Absence,
+    /// The field of the resource, below `spec`.
+    pub path: Option<&'static str>,
+    /// Whether the field has another shape than the setting, so that the operator cannot copy it.
+    pub is_converted: bool,
+    /// Whether 0 means the same as no value. The operator then sends none, which needs no format.
+    pub zero_is_unset: bool,
+    /// What the resource accepts. [`Settings::check`] has the rules of the servers.
+    pub bounds: Option<RangeInclusive<u64>>,
+    pub hdfs: Option<HdfsProperty>,
+    /// A kept value counts as stated, so it comes before [`Self::absence`].
+    pub kept: Option<KeptField>,
+    /// Copies the setting from the second argument to the first.
+    pub(super) copy: fn(&mut Settings, &Settings),
+}
+
+/// What a restored cluster gets if its resource omits the field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Absence {
+    /// The default, and a warning if the backup has another value.
+    Defaulted,
+    /// The value of the backup. The field must have no default in the schema.
+    Inherited,
+    /// The name of the resource.
+    ResourceName,
+    /// The default. The setting names members, the store, a mode or a request of one cluster.
+    NotBackedUp,
+}
+
+/// The property of HDFS that a setting replaces.
+#[derive(Clone, Copy)]
+pub struct HdfsProperty {
+    pub key: &'static str,
+    pub syntax: Syntax,
+}
+
+/// How HDFS writes the value of a property.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Syntax {
+    Text,
+    Flag,
+    Count,
+    /// Bytes, where 0 means no limit.
+    Limit,
+    /// Bytes, which can have a suffix such as `m`.
+    Size,
+    /// Milliseconds, or a time with a suffix such as `h`.
+    Milliseconds,
+    /// Minutes, which can have a fraction.
+    Minutes,
+    /// Several values or keys. A move from HDFS needs code for them, and `/conf` omits them.
+    Compound,
+}
+
+impl Row {
+    pub fn is_backed_up(&self) -> bool {
+        self.absence != Absence::NotBackedUp
+    }
+
+    pub(super) const fn at(self, path: &'static str) -> Self {
+        Self { path: Some(path), ..self }
+    }
+
+    pub(super) const fn converted_from(self, path: &'static str) -> Self {
+        Self { is_converted: true, ..self.at(path) }
+    }
+
+    pub(super) const fn zero_is_unset(self) -> Self {
+        Self { zero_is_unset: true, ..self }
+    }
+
+    pub(super) const fn bounds(self, bounds: RangeInclusive<u64>) -> Self {
+        Self { bounds: Some(bounds), ..self }
+    }
+
+    /// `/conf` shows the value under this key, so it must be no secret.
+    pub(super) const fn hdfs(self, key: &'static str, syntax: Syntax) -> Self {
+        Self { hdfs: Some(HdfsProperty { key, syntax }), ..self }
+    }
+
+    pub(super) const fn kept(self, keeps: Keeps, ended_by: &'static str) -> Self {
+        let path = self.path.expect("`kept` comes after the path");
+        Self { kept: Some(KeptField { path, keeps, ended_by }), ..self }
+    }
+}
+
+/// Defines `Settings` with its default and its stored form, the features, and `ROWS`.
+///
+/// The test `inventory` of `metafs-format` reads the same syntax.
+macro_rules! settings {
+    (
+        head {$(
+            $(#[doc = $head_doc:literal])+
+            $head:ident: $head_type:ty = $default:expr, $head_name:literal,
+            $head_absence:ident $(, $head_fact:ident $head_values:tt)*;
+        )*}
+        tail {$(
+            $(#[doc = $doc:literal])+
+            $tag:literal => $field:ident: $type:ty, $name:literal,
+            since $feature:ident $(= $format:ident)?,
+            $absence:ident $(, $fact:ident $values:tt)*;
+        )*}
+    ) => {
+        /// The replicated settings. Their JSON form is part of the admin API.
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(rename_all = "camelCase", deny_unknown_fields)]
+        pub struct Settings {
+            $($(#[doc = $head_doc])+ pub $head: $head_type,)*
+            $(
+                $(#[doc = $doc])+
+                #[serde(default, skip_serializing_if = "is_default", with = "in_text_only")]
+                pub $field: $type,
+            )*
+        }
+
+        impl Default for Settings {
+            fn default() -> Self {
+                Self { $($head: $default,)* $($field: Default::default(),)* }
+            }
+        }
+
+        form!(Settings {
+            $($tag => $field since $crate::features::$feature),*
+        } from_format_1 heads::settings);
+
+        pub(crate) mod features {
+            use super::{Feature, Format};
+            $($(
+                #[doc = concat!("The setting `", $name, "`.")]
+                pub const $feature: Feature = Feature { format: Format::$format, name: $name };
+            )?)*
+        }
+
+        /// A row for each field of [`Settings`].
+        pub struct Rows {
+            $(pub $head: Row,)*
+            $(pub $field: Row,)*
+        }
+
+        impl Rows {
+            /// In the order of their declaration.
+            pub fn iter(&self) -> impl Iterator<Item = &Row> {
+                [$(&self.$head,)* $(&self.$field,)*].into_iter()
+            }
+        }
+
+        pub static ROWS: Rows = Rows {
+            $($head: settings!(@row $head, $head_name, Format::V3, $head_absence, $($head_doc)+)
+                $(.$head_fact $head_values)*,)*
+            $($field: settings!(
+                @row $field, $name, $crate::features::$feature.format, $absence, $($doc)+
+            )$(.$fact $values)*,)*
+        };
+    };
+    (@row $field:ident, $name:literal, $format:expr, $absence:ident, $($doc:literal)+) => {
+        Row {
+            name: $name,
+            meaning: concat!($($doc),+).trim_ascii(),
+            format: $format,
+            absence: Absence::$absence,
+            path: None,
+            is_converted: false,
+            zero_is_unset: false,
+            bounds: None,
+            hdfs: None,
+            kept: None,
+            copy: |to, from| to.$field.clone_from(&from.$field),
+        }
+    };
+}
+pub(super) use settings;
+
+pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
