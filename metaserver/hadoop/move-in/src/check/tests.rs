@@ -186,9 +186,10 @@ fn the_ranges_are_within_those_of_the_resource() {
     let definition: Value = serde_yaml::from_str(definition).unwrap();
     let spec =
         &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
-    for number in limits::OF_NAMESPACE.iter().chain(&limits::OF_KERBEROS).chain(&limits::OF_LDAP) {
+    for number in limits::of_namespace().iter().chain(&limits::OF_KERBEROS).chain(&limits::OF_LDAP)
+    {
         let path = match number.field {
-            Field::Setting(path, _) => path.to_owned(),
+            Field::Setting(row) => row.path.unwrap().to_owned(),
             Field::Security(path) => format!("security.{path}"),
         };
         let schema = path.split('.').fold(spec, |schema, name| &schema["properties"][name]);

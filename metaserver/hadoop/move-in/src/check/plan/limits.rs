@@ -4,6 +4,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use metafs_hdfs_storage::configuration::{Configuration, Error};
+use metafs_namespace::Settings;
+use metafs_namespace::settings::{HdfsProperty, ROWS, Row, Syntax};
 
 use super::Field::{self, Security, Setting};
 use super::Plan;
@@ -42,73 +44,28 @@ const fn seconds(key: &'static str, unit: Duration, path: &'static str) -> Numbe
     number(key, Form::Time(unit, SECOND), Security(path), 1..=YEAR_SECONDS)
 }
 
-const ACCESS_TIME: Number = number(
-    "dfs.namenode.accesstime.precision",
-    Form::Time(MILLISECOND, MILLISECOND),
-    Setting("accessTimePrecisionMilliseconds", "accessTimePrecisionMs"),
-    0..=YEAR_SECONDS * 1000,
-);
+/// The settings that are numbers in HDFS.
+pub(in crate::check) fn of_namespace() -> Vec<Number> {
+    ROWS.iter().filter_map(of_row).collect()
+}
 
-const MIN_BLOCK_SIZE: Number = number(
-    "dfs.namenode.fs-limits.min-block-size",
-    Form::Size,
-    Setting("limits.minBlockSizeBytes", "minBlockSize"),
-    0..=1 << 40,
-);
-
-pub(in crate::check) const OF_NAMESPACE: [Number; 10] = [
-    number(
-        "dfs.replication",
-        Form::Count,
-        Setting("defaults.replication", "defaultReplication"),
-        1..=512,
-    ),
-    number(
-        "dfs.blocksize",
-        Form::Size,
-        Setting("defaults.blockSizeBytes", "defaultBlockSize"),
-        1 << 20..=1 << 40,
-    ),
-    MIN_BLOCK_SIZE,
-    ACCESS_TIME,
-    number(
-        "dfs.namenode.fs-limits.max-directory-items",
-        Form::Count,
-        Setting("limits.maxDirectoryItems", "maxDirectoryItems"),
-        1..=6_400_000,
-    ),
-    number(
-        "dfs.namenode.fs-limits.max-xattrs-per-inode",
-        Form::Count,
-        Setting("limits.maxXattrsPerInode", "maxXattrsPerInode"),
-        0..=1024,
-    ),
-    number(
-        "dfs.namenode.fs-limits.max-xattr-size",
-        Form::Limit,
-        Setting("limits.maxXattrSizeBytes", "maxXattrSize"),
-        1..=32_768,
-    ),
-    // The hard limit cannot be below the soft one, which is a minute.
-    number(
-        "dfs.namenode.lease-hard-limit-sec",
-        Form::Count,
-        Setting("leases.hardLimitSeconds", "leaseHardLimitSeconds"),
-        60..=604_800,
-    ),
-    number(
-        "fs.trash.interval",
-        Form::Minutes,
-        Setting("trashIntervalMinutes", "trashIntervalMinutes"),
-        0..=5_256_000,
-    ),
-    number(
-        "fs.trash.checkpoint.interval",
-        Form::Minutes,
-        Setting("trashCheckpointIntervalMinutes", "trashCheckpointIntervalMinutes"),
-        0..=5_256_000,
-    ),
-];
+fn of_row(row: &'static Row) -> Option<Number> {
+    let HdfsProperty { key, syntax } = row.hdfs?;
+    let form = match syntax {
+        Syntax::Count => Form::Count,
+        Syntax::Limit => Form::Limit,
+        Syntax::Size => Form::Size,
+        Syntax::Milliseconds => Form::Time(MILLISECOND, MILLISECOND),
+        Syntax::Minutes => Form::Minutes,
+        Syntax::Text | Syntax::Flag | Syntax::Compound => return None,
+    };
+    let (mut least, most) = row.bounds.clone()?.into_inner();
+    if row.name == ROWS.lease_hard_limit_seconds.name {
+        // The hard limit cannot be below the soft one, for which HDFS has no key.
+        least = Settings::default().lease_soft_limit_seconds.into();
+    }
+    Some(number(key, form, Setting(row), least..=most))
+}
 
 pub(in crate::check) const OF_KERBEROS: [Number; 5] = [
     seconds(
@@ -178,14 +135,14 @@ impl Number {
 impl Plan<'_> {
     pub(super) fn limits(&mut self) -> Result<(), Error> {
         // These two defaults of HDFS are not those of metafs.
-        self.carry(&[], ACCESS_TIME.field, 3_600_000);
-        self.carry(&[], MIN_BLOCK_SIZE.field, 1 << 20);
+        self.carry(&[], Setting(&ROWS.access_time_precision_ms), 3_600_000);
+        self.carry(&[], Setting(&ROWS.min_block_size), 1 << 20);
         // As in HDFS, all contents are on DataNodes.
-        self.carry(&[], Setting("limits.inlineLimitBytes", "inlineLimit"), 0);
-        self.numbers(&OF_NAMESPACE)?;
-        if self.settings["trashIntervalMinutes"].as_u64() > Some(0) {
+        self.carry(&[], Setting(&ROWS.inline_limit), 0);
+        self.numbers(&of_namespace())?;
+        if self.settings[ROWS.trash_interval_minutes.name].as_u64() > Some(0) {
             // After an import, the trash is emptied only on request.
-            self.carry(&[], Setting("emptyTrash", "emptyTrash"), true);
+            self.carry(&[], Setting(&ROWS.empty_trash), true);
         }
         Ok(())
     }

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metafs_hdfs_storage::configuration::{Configuration, Error, Nameservice};
+use metafs_namespace::settings::{ROWS, Row};
 use serde_json::{Value, json};
 
 pub use files::File;
@@ -30,8 +31,8 @@ pub enum Target {
 /// Where a value goes.
 #[derive(Clone, Copy)]
 pub(super) enum Field {
-    /// Its path in the resource's `spec`, and its name in the settings.
-    Setting(&'static str, &'static str),
+    /// A setting that has a field in the resource's `spec`.
+    Setting(&'static Row),
     /// Its path below `security`, in the `spec` and in a server's configuration file.
     Security(&'static str),
 }
@@ -81,7 +82,7 @@ impl<'a> Plan<'a> {
         superuser: &str,
     ) -> Result<(), Error> {
         self.name_cluster(nameservice);
-        self.carry(&[], Field::Setting("moveIn", "moveIn"), true);
+        self.carry(&[], Field::Setting(&ROWS.move_in), true);
         self.limits()?;
         self.users(superuser)?;
         self.groups()?;
@@ -101,9 +102,12 @@ impl<'a> Plan<'a> {
     fn carry(&mut self, keys: &[&str], field: Field, value: impl Into<Value>) {
         let value = value.into();
         let (in_spec, standalone) = match field {
-            Field::Setting(in_spec, name) => {
-                self.settings[name] = value.clone();
-                (in_spec.to_owned(), name.to_owned())
+            Field::Setting(row) => {
+                self.settings[row.name] = value.clone();
+                (
+                    row.path.expect("the resource has each setting of HDFS").to_owned(),
+                    row.name.to_owned(),
+                )
             }
             Field::Security(path) => {
                 let path = format!("security.{path}");
@@ -121,7 +125,7 @@ impl<'a> Plan<'a> {
         let address = nameservice.namenodes.first().map_or("", |first| &first.rpc_address);
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
         let name = nameservice.id.as_deref().unwrap_or(host);
-        self.carry(&["dfs.nameservices"], Field::Setting("nameservice", "nameservice"), name);
+        self.carry(&["dfs.nameservices"], Field::Setting(&ROWS.nameservice), name);
         let is_label = name.len() <= 63
             && name.trim_matches('-') == name
             && name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));

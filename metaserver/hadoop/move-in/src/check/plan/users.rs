@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use metafs_hdfs_storage::configuration::Error;
-use metafs_namespace::settings::ProxyUser;
+use metafs_namespace::settings::{ProxyUser, ROWS};
 use serde_json::{Value, json};
 
 use super::Field::Setting;
@@ -15,14 +15,14 @@ const OVERRIDES: &str = "hadoop.user.group.static.mapping.overrides";
 
 impl Plan<'_> {
     pub(super) fn users(&mut self, superuser: &str) -> Result<(), Error> {
-        self.carry(&[], Setting("permissions.superuser", "superuser"), superuser);
+        self.carry(&[], Setting(&ROWS.superuser), superuser);
         let key = "dfs.permissions.superusergroup";
         if let Some(group) = self.configuration.get(key)? {
-            self.carry(&[key], Setting("permissions.supergroup", "supergroup"), group);
+            self.carry(&[key], Setting(&ROWS.supergroup), group);
         }
         let key = "dfs.permissions.enabled";
         let is_enabled = self.configuration.boolean(key)?.unwrap_or(true);
-        self.carry(&[key], Setting("permissions.enabled", "permissionsEnabled"), is_enabled);
+        self.carry(&[key], Setting(&ROWS.permissions_enabled), is_enabled);
         self.proxy_users()?;
         self.listed_groups()
     }
@@ -65,7 +65,7 @@ impl Plan<'_> {
             keys.extend(own_keys);
         }
         if !keys.is_empty() {
-            self.carry(&keys, Setting("permissions.proxyUsers", "proxyUsers"), json!(users));
+            self.carry(&keys, Setting(&ROWS.proxy_users), json!(users));
             let named = users.iter().map(|(name, rules)| {
                 let mut entry = json!(rules);
                 if let Some(lists) = entry.as_object_mut() {
@@ -91,7 +91,7 @@ impl Plan<'_> {
         }
         // A listed user needs a group. The others get only that of their own name.
         users.retain(|_, groups| !groups.is_empty());
-        self.carry(&[key], Setting("permissions.users", "groups"), json!(users));
+        self.carry(&[key], Setting(&ROWS.groups), json!(users));
         let named = users.iter().map(|(name, groups)| json!({ "name": name, "groups": groups }));
         set(&mut self.spec, "permissions.users", Value::from_iter(named));
         Ok(())
