@@ -5,6 +5,7 @@
 use metafs_admin_api::SettingDifference;
 use metafs_crds::ACCEPT_DEFAULTS_ANNOTATION;
 use metafs_namespace::Settings;
+use metafs_namespace::settings::{Absence, ROWS};
 use serde_json::{Value, json};
 
 use crate::convert::truncate;
@@ -12,35 +13,17 @@ use crate::validate::ValidatedCluster;
 use crate::view::View;
 use crate::view::backup::ReportedBackup;
 
-/// The settings that a restore does not inherit, with their fields in the spec.
-const FIELDS: &[(&str, &str)] = &[
-    ("permissionsEnabled", "permissions.enabled"),
-    ("superuser", "permissions.superuser"),
-    ("supergroup", "permissions.supergroup"),
-    ("groups", "permissions.users"),
-    ("proxyUsers", "permissions.proxyUsers"),
-    ("teams", "teams"),
-    ("snapshotSchedules", "snapshotSchedules"),
-    ("userWeights", "limits.userWeights"),
-    ("trashIntervalMinutes", "trashIntervalMinutes"),
-    ("auditLog", "auditLog"),
-    ("defaultReplication", "defaults.replication"),
-    ("defaultBlockSize", "defaults.blockSizeBytes"),
-    ("inlineLimit", "limits.inlineLimitBytes"),
-    ("maxDirectoryItems", "limits.maxDirectoryItems"),
-    ("maxXattrsPerInode", "limits.maxXattrsPerInode"),
-    ("maxXattrSize", "limits.maxXattrSizeBytes"),
-    ("leaseSoftLimitSeconds", "leases.softLimitSeconds"),
-    ("leaseHardLimitSeconds", "leases.hardLimitSeconds"),
-    ("observerWaitMs", "observerReads.maxWaitMilliseconds"),
-];
+/// The field in the spec of a setting that a restore does not inherit.
+fn defaulted_field(name: &str) -> Option<&'static str> {
+    ROWS.iter().find(|row| row.name == name && row.absence == Absence::Defaulted)?.path
+}
 
 /// Sentences for the condition SpecWarning.
 pub fn warning(cluster: &ValidatedCluster, view: &View) -> Option<String> {
     let recovery = ReportedBackup::new(view).recovery().filter(|_| !cluster.accepts_defaults)?;
     let defaults = json!(Settings::default());
     let describe = |SettingDifference { name, in_backup, in_cluster }: &SettingDifference| {
-        let (_, field) = FIELDS.iter().find(|(setting, _)| setting == name)?;
+        let field = defaulted_field(name)?;
         (serde_json::from_str::<Value>(in_cluster).ok()? == defaults[name])
             .then(|| format!("spec.{field} ({} in the backup)", truncate(in_backup, 100)))
     };
@@ -70,7 +53,7 @@ mod tests {
         let settings = valid(spec).settings;
         // The default of the nameservice is the name that the user has given to the resource.
         for name in Settings::backed_up_names().filter(|name| *name != "nameservice") {
-            let is_listed = FIELDS.iter().any(|(setting, _)| *setting == name);
+            let is_listed = defaulted_field(name).is_some();
             assert_ne!(is_listed, settings.inherits(name), "{name}");
             assert_eq!(json!(settings)[name], json!(Settings::default())[name], "{name}");
         }

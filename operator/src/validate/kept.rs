@@ -7,33 +7,12 @@
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use metafs_crds::{FormatVersion, MetadataClusterSpec, quantity};
+use metafs_crds::{MetadataClusterSpec, quantity};
+use metafs_namespace::settings::{Keeps, kept_fields};
 use serde_json::{Value, json};
 
 use super::invalid::Invalid;
 
-/// Whether a value protects more than the absence of its field does.
-type Protects = fn(&Value) -> bool;
-
-/// The kept fields. Each needs a value that switches it off, and has no default in the schema.
-const KEPT: &[(&str, Protects)] = &[
-    ("spec.formatVersion.pin", |pin| *pin != 0),
-    ("spec.formatVersion.raiseAfterSeconds", |seconds| {
-        seconds.as_u64() > Some(FormatVersion::DEFAULT_RAISE_AFTER_SECONDS.into())
-    }),
-    ("spec.limits.minBlockSizeBytes", |bytes| *bytes != 0),
-    ("spec.emptyTrash", |empties| *empties == false),
-    ("spec.security", |security| *security != json!({})),
-    ("spec.undelete.retentionHours", |hours| hours.as_f64() > Some(0.0)),
-    ("spec.events.maxSize", |size| {
-        size.as_str().is_some_and(|size| quantity::value(&Quantity(size.into())) != Ok(0))
-    }),
-    (BACKUP, |backup| backup["mode"] != "Disabled"),
-    (TABLESTORE_RETENTION, |hours| hours.as_f64() > Some(0.0)),
-    (BACKUP_BLOCKS, |blocks| blocks["enabled"] == true),
-    (TABLESTORE_BLOCKS, |blocks| blocks["enabled"] == true),
-    (POOLS, |pools| *pools != json!([])),
-];
 const POOLS: &str = "spec.dataNodes.pools";
 const BACKUP_BLOCKS: &str = "spec.backup.blocks";
 const TABLESTORE_BLOCKS: &str = "spec.tablestore.blocks";
@@ -62,7 +41,8 @@ pub fn complete(
     if spec.data_nodes.is_none() {
         recorded.remove(POOLS);
     }
-    for &(path, protects) in KEPT {
+    for kept in kept_fields() {
+        let path = &format!("spec.{}", kept.path);
         let unreadable = |error| {
             Invalid::field(path, format!("its kept value is unreadable ({error}): set the field"))
         };
@@ -72,13 +52,28 @@ pub fn complete(
             let Some(value) = recorded.get(path) else { continue };
             *field = serde_json::from_str(value).map_err(unreadable)?;
             spec = serde_json::from_value(resource["spec"].take()).map_err(unreadable)?;
-        } else if protects(field) {
+        } else if is_kept(field, kept.keeps) {
             recorded.insert(path.to_owned(), field.to_string());
         } else {
             recorded.remove(path);
         }
     }
     Ok(spec)
+}
+
+fn is_kept(value: &Value, keeps: Keeps) -> bool {
+    match keeps {
+        Keeps::Above(limit) => match value.as_str() {
+            Some(size) => {
+                !quantity::value(&Quantity(size.into())).is_ok_and(|n| n <= u64::from(limit))
+            }
+            None => value.as_f64() > Some(limit.into()),
+        },
+        Keeps::False => *value == false,
+        Keeps::NotEmpty => *value != json!({}) && *value != json!([]),
+        Keeps::Enabled => value["enabled"] == true,
+        Keeps::NotDisabled => value["mode"] != "Disabled",
+    }
 }
 
 #[cfg(test)]
@@ -147,16 +142,6 @@ mod tests {
             let error = complete(&MetadataClusterSpec::default(), &mut recorded).unwrap_err();
             assert!(error.to_string().starts_with("spec.formatVersion.pin: its kept"), "{error}");
             assert_eq!(complete(&spec(3, 0, 0), &mut recorded).unwrap(), spec(3, 0, 0));
-        }
-    }
-
-    #[test]
-    fn every_kept_field_is_in_the_schema_without_a_default() {
-        let crd = metafs_crds::definition::metadatacluster().unwrap();
-        let root = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"];
-        for (path, _) in KEPT {
-            let field = path.split('.').fold(root, |parent, name| &parent["properties"][name]);
-            assert!(field.is_object() && field["default"].is_null(), "{path}: {field}");
         }
     }
 

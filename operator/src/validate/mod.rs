@@ -9,6 +9,7 @@ pub mod datanodes;
 mod events;
 pub mod external;
 pub mod fallback;
+mod identity;
 pub mod invalid;
 mod kept;
 pub mod only_copies;
@@ -16,6 +17,7 @@ pub mod pools;
 mod resources;
 mod schedules;
 pub mod security;
+mod servers;
 mod settings;
 mod stores;
 mod teams;
@@ -28,24 +30,23 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{LocalObjectReference, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use kube::{Resource, ResourceExt};
+use kube::ResourceExt;
 use metafs_admin_api::{Feature, Format, NodeId};
 use metafs_crds::quantity;
 use metafs_crds::{
-    Access, BlockWorkers, FormatVersion, ImagePullPolicy, MetadataCluster, MetadataClusterSpec,
-    ObserverReads, Raft, Scheduling, Security, Storage, VolumeRetention,
+    Access, BlockWorkers, ImagePullPolicy, MetadataCluster, MetadataClusterSpec, Raft, Scheduling,
+    Security, Storage, VolumeRetention,
 };
 use metafs_namespace::Settings;
 
 use self::backup::ValidatedBackup;
 use self::datanodes::ValidatedDataNodes;
+use self::identity::Identity;
 use self::invalid::{Invalid, Rejection};
 use crate::config;
 use crate::security_state::SecurityState;
 use crate::upgrade_record::UpgradeRecord;
 
-/// Endings of the names of Services and StatefulSets.
-const NAME_SUFFIXES: [&str; 5] = ["-members", "-active", "-observers", "-read", "-datanode"];
 pub const MAX_READ_REPLICAS: u32 = 16;
 
 /// A resource that obeys all rules, with all defaults filled in.
@@ -166,177 +167,61 @@ pub fn validate(
     config: &config::Settings,
     mut upgrade_record: UpgradeRecord,
 ) -> Result<ValidatedCluster, Invalid> {
-    let metadata = &cluster.metadata;
-    let name = metadata.name.clone().ok_or(Invalid::Metadata("name"))?;
-    let namespace = metadata.namespace.clone().ok_or(Invalid::Metadata("namespace"))?;
-    let uid = metadata.uid.clone().ok_or(Invalid::Metadata("uid"))?;
-    let generation = metadata.generation.ok_or(Invalid::Metadata("generation"))?;
-    let created =
-        metadata.creation_timestamp.as_ref().ok_or(Invalid::Metadata("creationTimestamp"))?;
-    let owner = cluster.controller_owner_ref(&()).ok_or(Invalid::Metadata("uid"))?;
-    check_name(&name)?;
-
-    // The pattern names every field, so that the compiler shows what to do with a new one.
-    let MetadataClusterSpec {
-        replicas,
-        observers,
-        read_replicas,
-        data_nodes,
-        observer_reads,
-        nameservice,
-        move_in,
-        image,
-        image_pull_policy,
-        image_pull_secrets,
-        format_version,
-        storage,
-        volume_retention,
-        resources,
-        scheduling,
-        templates,
-        paused,
-        access,
-        external,
-        relay_contents,
-        allow_key_in_clear,
-        security,
-        mut permissions,
-        teams,
-        snapshot_schedules,
-        events,
-        limits,
-        defaults,
-        leases,
-        backup,
-        tablestore,
-        tablestore_times,
-        undelete,
-        trash_interval_minutes,
-        empty_trash,
-        trash_checkpoint_interval_minutes,
-        access_time_precision_milliseconds,
-        audit_log,
-        log_level,
-        raft,
-        node_loss_grace_seconds,
-        continue_from,
-    } = kept::complete(&cluster.spec, &mut upgrade_record.fields)?;
-
-    let (replicas, observers, read_replicas) = check_counts(replicas, observers, read_replicas)?;
-    let ObserverReads { max_wait_milliseconds, auto_msync_period_milliseconds } = observer_reads;
-    if auto_msync_period_milliseconds < -1 {
-        return Err(Invalid::field(
-            "spec.observerReads.autoMsyncPeriodMilliseconds",
-            "must be -1 (off), 0 (before every read) or a number of milliseconds",
-        ));
-    }
-    check_raft(&raft)?;
-    resources::check("spec.resources", &resources)?;
-    let continue_from = continue_from
-        .map(|id| id.parse::<NodeId>())
-        .transpose()
-        .map_err(|error| Invalid::field("spec.continueFrom", error))?;
-    let (raise_after, pin) = check_format_version(format_version.unwrap_or_default())?;
-    let image = image.unwrap_or_else(|| config.image.clone());
-    if let Err(error) = tracing_subscriber::EnvFilter::builder().parse(&log_level) {
-        return Err(Invalid::field(
-            "spec.logLevel",
-            format!("{error}: use for example info or info,metafs_consensus=debug"),
-        ));
-    }
-    let declared_security = security::validate(
-        security.unwrap_or_default(),
-        (&namespace, &name),
-        &access,
-        data_nodes.is_some(),
-    )?;
-    external.iter().try_for_each(|spec| external::check(spec, &declared_security, &access))?;
-    let datanodes = data_nodes
-        .map(|own| ValidatedDataNodes::new(&name, own, &declared_security))
-        .transpose()?;
-    if let Some(own) = &datanodes {
-        own.add_balancer_user(&declared_security, &teams, &mut permissions)?;
-    }
-    let storage_bytes = quantity::value(&storage.size)?;
-    let nameservice = nameservice.unwrap_or_else(|| name.clone());
-    let backup = backup::declared(backup, tablestore, tablestore_times)?
-        .map(|declared| ValidatedBackup::new(declared, &namespace, &name, &uid))
-        .transpose()?;
-    let mut settings = settings::SettingsSpec {
-        generation: settings::generation(created.0.as_second(), generation),
-        nameservice: &nameservice,
-        move_in: move_in.unwrap_or(false),
-        observers: settings::observer_names(&name, replicas, observers, read_replicas),
-        observer_wait_ms: max_wait_milliseconds,
-        managed_by: format!("MetadataCluster {namespace}/{name}"),
-        permissions,
-        limits,
-        defaults,
-        leases,
-        trash_interval_minutes,
-        empty_trash,
-        trash_checkpoint_interval_minutes,
-        access_time_precision_milliseconds,
-        audit_log,
-        backup: backup.as_ref().map(|backup| backup.settings.clone()),
-        undelete,
-        events,
-    }
-    .into_settings()?;
-    teams::add_to(&mut settings, &teams, &declared_security, &mut upgrade_record)?;
-    schedules::add_to(&mut settings, snapshot_schedules)?;
-    let may_expose = declared_security.authenticates()
-        || external.as_ref().is_some_and(|spec| spec.allow_unauthenticated == Some(true));
-    let templates = templates::validate(
-        templates,
-        &name,
-        &access,
-        may_expose,
-        config.allow_privileged_templates,
-    )?;
+    let identity = identity::validate(cluster)?;
+    let mut spec = kept::complete(&cluster.spec, &mut upgrade_record.fields)?;
+    let servers = servers::validate(&spec)?;
+    let declared_security = check_security(&spec, &identity)?;
+    let datanodes = check_datanodes(&mut spec, &identity, &declared_security)?;
+    let storage_bytes = quantity::value(&spec.storage.size)?;
+    let backup = check_backup(&spec, &identity)?;
+    let backup_settings = backup.as_ref().map(|backup| backup.settings.clone());
+    let mut settings = settings::of(&spec, &identity, &servers, backup_settings)?;
+    teams::add_to(&mut settings, &spec.teams, &declared_security, &mut upgrade_record)?;
+    schedules::add_to(&mut settings, spec.snapshot_schedules.clone())?;
+    let templates = check_templates(&spec, &identity, &declared_security, config)?;
+    let image = spec.image.unwrap_or_else(|| config.image.clone());
+    let is_annotated = |key: &str| cluster.annotations().contains_key(key);
     Ok(ValidatedCluster {
-        name,
-        namespace,
-        uid,
-        generation,
-        owner,
+        name: identity.name,
+        namespace: identity.namespace,
+        uid: identity.uid,
+        generation: identity.generation,
+        owner: identity.owner,
         secret_owner: None,
-        replicas,
-        observers,
-        read_replicas,
+        replicas: servers.replicas,
+        observers: servers.observers,
+        read_replicas: servers.read_replicas,
         datanodes,
-        auto_msync_period_ms: auto_msync_period_milliseconds,
-        nameservice,
+        auto_msync_period_ms: spec.observer_reads.auto_msync_period_milliseconds,
+        nameservice: settings.nameservice.clone(),
         declared_image: image.clone(),
         image,
-        image_pull_policy,
-        image_pull_secrets,
-        raise_after,
-        pin,
+        image_pull_policy: spec.image_pull_policy,
+        image_pull_secrets: spec.image_pull_secrets,
+        raise_after: servers.raise_after,
+        pin: servers.pin,
         upgrade_record,
-        new_volume_size: storage.size.clone(),
-        storage,
+        new_volume_size: spec.storage.size.clone(),
+        storage: spec.storage,
         storage_bytes,
-        volume_retention,
-        resources,
-        scheduling,
+        volume_retention: spec.volume_retention,
+        resources: spec.resources,
+        scheduling: spec.scheduling,
         templates,
-        paused,
+        paused: spec.paused,
         repairs_while_paused: false,
         rejection: None,
-        skip_dry_run: cluster.annotations().contains_key(metafs_crds::SKIP_DRY_RUN_ANNOTATION),
-        accepts_defaults: cluster
-            .annotations()
-            .contains_key(metafs_crds::ACCEPT_DEFAULTS_ANNOTATION),
-        raft,
-        log_level,
-        node_loss_grace: Duration::from_secs(node_loss_grace_seconds.into()),
-        continue_from,
-        access,
-        external,
+        skip_dry_run: is_annotated(metafs_crds::SKIP_DRY_RUN_ANNOTATION),
+        accepts_defaults: is_annotated(metafs_crds::ACCEPT_DEFAULTS_ANNOTATION),
+        raft: spec.raft,
+        log_level: spec.log_level,
+        node_loss_grace: Duration::from_secs(spec.node_loss_grace_seconds.into()),
+        continue_from: servers.continue_from,
+        access: spec.access,
+        external: spec.external,
         endpoints: Vec::new(),
-        relay_contents: relay_contents.unwrap_or(false),
-        allow_key_in_clear: allow_key_in_clear.unwrap_or(false),
+        relay_contents: spec.relay_contents.unwrap_or(false),
+        allow_key_in_clear: spec.allow_key_in_clear.unwrap_or(false),
         declared_security,
         security: SecurityState::default(),
         operator_namespace: config.namespace.clone(),
@@ -347,76 +232,56 @@ pub fn validate(
         settings,
         keeps_credentials: backup.is_some() && only_copies::keeps_credentials(cluster),
         backup,
-        restore_roles: cluster.annotations().contains_key(metafs_crds::RESTORE_ROLES_ANNOTATION),
+        restore_roles: is_annotated(metafs_crds::RESTORE_ROLES_ANNOTATION),
     })
 }
 
-fn check_name(name: &str) -> Result<(), Invalid> {
-    if name.len() > 40 || !name.starts_with(|c: char| c.is_ascii_lowercase()) || name.contains('.')
-    {
-        return Err(Invalid::field(
-            "metadata.name",
-            "use at most 40 lower-case letters, digits and '-', beginning with a letter",
-        ));
-    }
-    if NAME_SUFFIXES.iter().any(|suffix| name.ends_with(suffix)) {
-        return Err(Invalid::field(
-            "metadata.name",
-            "must not end in -members, -active, -observers, -read or -datanode: an object of \
-             another MetadataCluster may have this name",
-        ));
-    }
-    Ok(())
+/// Also checks what `spec.external` exposes with this security.
+fn check_security(spec: &MetadataClusterSpec, identity: &Identity) -> Result<Security, Invalid> {
+    let security = security::validate(
+        spec.security.clone().unwrap_or_default(),
+        (&identity.namespace, &identity.name),
+        &spec.access,
+        spec.data_nodes.is_some(),
+    )?;
+    spec.external.iter().try_for_each(|own| external::check(own, &security, &spec.access))?;
+    Ok(security)
 }
 
-fn check_counts(
-    replicas: i32,
-    observers: i32,
-    read_replicas: i32,
-) -> Result<(u32, u32, u32), Invalid> {
-    let voters = match u32::try_from(replicas) {
-        Ok(n) if n % 2 == 1 && n <= 9 => n,
-        _ => {
-            let message = format!("must be 1, 3, 5, 7 or 9, not {replicas}");
-            return Err(Invalid::field("spec.replicas", message));
-        }
-    };
-    let observers = match u32::try_from(observers) {
-        Ok(n) if n == 0 || n + 2 <= voters => n,
-        _ => {
-            let message = format!("must be 0 to spec.replicas - 2, not {observers}");
-            return Err(Invalid::field("spec.observers", message));
-        }
-    };
-    let read_replicas = match u32::try_from(read_replicas) {
-        Ok(n) if n <= MAX_READ_REPLICAS => n,
-        _ => {
-            let message = format!("must be 0 to {MAX_READ_REPLICAS}, not {read_replicas}");
-            return Err(Invalid::field("spec.readReplicas", message));
-        }
-    };
-    Ok((voters, observers, read_replicas))
+/// Also adds the user of the Balancer to `spec.permissions`.
+fn check_datanodes(
+    spec: &mut MetadataClusterSpec,
+    identity: &Identity,
+    security: &Security,
+) -> Result<Option<ValidatedDataNodes>, Invalid> {
+    let Some(declared) = spec.data_nodes.clone() else { return Ok(None) };
+    let datanodes = ValidatedDataNodes::new(&identity.name, declared, security)?;
+    datanodes.add_balancer_user(security, &spec.teams, &mut spec.permissions)?;
+    Ok(Some(datanodes))
 }
 
-fn check_format_version(spec: FormatVersion) -> Result<(Duration, Option<Format>), Invalid> {
-    let FormatVersion { raise_after_seconds, pin } = spec;
-    let pin = pin.filter(|pin| *pin != 0).map(Format);
-    if pin.is_some_and(|pin| pin < Format::OLDEST) {
-        let message = format!("must be 0 (no pin) or at least {}", Format::OLDEST);
-        return Err(Invalid::field("spec.formatVersion.pin", message));
-    }
-    let seconds = raise_after_seconds.unwrap_or(FormatVersion::DEFAULT_RAISE_AFTER_SECONDS);
-    Ok((Duration::from_secs(seconds.into()), pin))
+fn check_backup(
+    spec: &MetadataClusterSpec,
+    Identity { namespace, name, uid, .. }: &Identity,
+) -> Result<Option<ValidatedBackup>, Invalid> {
+    backup::declared(spec.backup.clone(), spec.tablestore.clone(), spec.tablestore_times.clone())?
+        .map(|declared| ValidatedBackup::new(declared, namespace, name, uid))
+        .transpose()
 }
 
-fn check_raft(raft: &Raft) -> Result<(), Invalid> {
-    if raft.election_min_ms < 3 * raft.heartbeat_ms {
-        let message = "must be at least three times heartbeatMs";
-        return Err(Invalid::field("spec.raft.electionMinMs", message));
-    }
-    if raft.election_max_ms <= raft.election_min_ms {
-        let message = "must be greater than electionMinMs";
-        return Err(Invalid::field("spec.raft.electionMaxMs", message));
-    }
-    Ok(())
+fn check_templates(
+    spec: &MetadataClusterSpec,
+    identity: &Identity,
+    security: &Security,
+    config: &config::Settings,
+) -> Result<templates::ValidatedTemplates, Invalid> {
+    let may_expose = security.authenticates()
+        || spec.external.as_ref().is_some_and(|own| own.allow_unauthenticated == Some(true));
+    templates::validate(
+        spec.templates.clone(),
+        &identity.name,
+        &spec.access,
+        may_expose,
+        config.allow_privileged_templates,
+    )
 }

@@ -4,133 +4,102 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_admin_api::Format;
-use metafs_crds::{Defaults, Events, Leases, Limits, Permissions, ProxyUser, Undelete, User};
+use metafs_crds::{MetadataClusterSpec, Permissions, ProxyUser, User};
 use metafs_namespace::Settings;
 use metafs_namespace::principal::check_name;
-use metafs_namespace::settings::{self, BackupSettings, MAX_INLINE_LIMIT, UndeleteSettings};
+use metafs_namespace::settings::{
+    self, Absence, BackupSettings, MAX_INLINE_LIMIT, ROWS, UndeleteSettings,
+};
+use serde_json::json;
 
 use super::backup::retention;
 use super::events;
+use super::identity::Identity;
 use super::invalid::Invalid;
+use super::servers::Servers;
 use crate::names::{self, Group};
 
-/// The fields that become settings.
-pub struct SettingsSpec<'a> {
-    pub generation: u64,
-    pub nameservice: &'a str,
-    pub move_in: bool,
-    pub observers: BTreeSet<String>,
-    pub observer_wait_ms: u32,
-    /// The resource that declares the roles, for the messages of `haadmin`.
-    pub managed_by: String,
-    pub permissions: Permissions,
-    pub limits: Limits,
-    pub defaults: Defaults,
-    pub leases: Leases,
-    pub trash_interval_minutes: u32,
-    pub empty_trash: Option<bool>,
-    pub trash_checkpoint_interval_minutes: Option<u32>,
-    pub access_time_precision_milliseconds: Option<u64>,
-    pub audit_log: bool,
-    pub backup: Option<BackupSettings>,
-    pub undelete: Option<Undelete>,
-    pub events: Option<Events>,
+/// All settings except those of [`super::teams`] and [`super::schedules`].
+///
+/// # Errors
+/// The first rule that the spec violates.
+pub fn of(
+    spec: &MetadataClusterSpec,
+    identity: &Identity,
+    servers: &Servers,
+    backup: Option<BackupSettings>,
+) -> Result<Settings, Invalid> {
+    check(spec)?;
+    let Identity { name, namespace, .. } = identity;
+    let kept_for = spec.undelete.as_ref().map(|undelete| undelete.retention_hours);
+    let mut settings = Settings {
+        generation: generation(identity.created_seconds, identity.generation),
+        observers: observer_names(name, servers.replicas, servers.observers, servers.read_replicas),
+        roles_managed_by: Some(format!("MetadataCluster {namespace}/{name}")),
+        groups: groups(spec.permissions.users.clone())?,
+        proxy_users: proxy_rules(spec.permissions.proxy_users.clone())?,
+        events: events::setting(spec.events.as_ref())?,
+        undelete: retention("spec.undelete.retentionHours", kept_for)?
+            .map(|retention_hours| UndeleteSettings { retention_hours }),
+        ..from_rows(spec, name, backup.is_some())?
+    };
+    settings.set_backup(backup);
+    // The servers check the settings too. An error here reaches the user sooner.
+    settings.check().map_err(|error| Invalid::field("spec", error.to_string()))?;
+    Ok(settings)
 }
 
-impl SettingsSpec<'_> {
-    /// # Errors
-    /// The first rule that the spec violates.
-    pub fn into_settings(self) -> Result<Settings, Invalid> {
-        let Permissions { enabled, superuser, supergroup, users, proxy_users } = self.permissions;
-        let Limits {
-            inline_limit_bytes,
-            max_directory_items,
-            max_xattrs_per_inode,
-            max_xattr_size_bytes,
-            min_block_size_bytes,
-            user_weights,
-        } = self.limits;
-        Settings::check_weights(&user_weights)
-            .map_err(|error| Invalid::field("spec.limits.userWeights", error))?;
-        let Defaults { replication, block_size_bytes } = self.defaults;
-        let Leases { soft_limit_seconds, hard_limit_seconds } = self.leases;
-        if hard_limit_seconds < soft_limit_seconds {
-            let message = "must not be smaller than softLimitSeconds";
-            return Err(Invalid::field("spec.leases.hardLimitSeconds", message));
+/// Copies the fields that need no conversion, and does for absent ones what their rows say.
+fn from_rows(
+    spec: &MetadataClusterSpec,
+    name: &str,
+    has_backup: bool,
+) -> Result<Settings, Invalid> {
+    let (spec, mut settings, mut inherit) = (json!(spec), json!(Settings::default()), Vec::new());
+    for row in ROWS.iter() {
+        let Some(path) = row.path else { continue };
+        let value = path.split('.').fold(&spec, |parent, name| &parent[name]);
+        if value.is_null() {
+            match row.absence {
+                Absence::Inherited if has_backup => inherit.push(row.name.to_owned()),
+                Absence::ResourceName => settings[row.name] = json!(name),
+                Absence::Inherited | Absence::Defaulted | Absence::NotBackedUp => {}
+            }
+        } else if !(row.is_converted || row.zero_is_unset && *value == 0) {
+            settings[row.name] = value.clone();
         }
-        if inline_limit_bytes > MAX_INLINE_LIMIT {
-            let message = format!("must be at most {MAX_INLINE_LIMIT}");
-            return Err(Invalid::field("spec.limits.inlineLimitBytes", message));
-        }
-        let block_size = u64::try_from(block_size_bytes)
-            .map_err(|_| Invalid::field("spec.defaults.blockSizeBytes", "must be positive"))?;
-        if let Some(min) = min_block_size_bytes.filter(|min| *min > block_size) {
-            let message = format!("must be at most spec.defaults.blockSizeBytes, not {min}");
-            return Err(Invalid::field("spec.limits.minBlockSizeBytes", message));
-        }
-        let user_names = users.iter().flat_map(|user| [&user.name].into_iter().chain(&user.groups));
-        for name in [&superuser, &supergroup].into_iter().chain(user_names) {
-            // The schema limits the number of characters, and the servers the number of bytes.
-            check_name(name).map_err(|error| Invalid::field("spec.permissions", error.message))?;
-        }
-        let kept_for = self.undelete.map(|undelete| undelete.retention_hours);
-        // The API server fills in the defaults of the other fields, so they count as stated.
-        let optional = [
-            ("minBlockSize", min_block_size_bytes.is_none()),
-            ("accessTimePrecisionMs", self.access_time_precision_milliseconds.is_none()),
-            ("emptyTrash", self.empty_trash.is_none()),
-            ("trashCheckpointIntervalMinutes", self.trash_checkpoint_interval_minutes.is_none()),
-            ("undelete", kept_for.is_none()),
-            ("events", self.events.is_none()),
-        ];
-        let inherited =
-            optional.iter().filter(|(_, is_absent)| *is_absent && self.backup.is_some());
-        let mut settings = Settings {
-            inherit: inherited.map(|(name, _)| (*name).to_owned()).collect(),
-            generation: self.generation,
-            nameservice: self.nameservice.to_owned(),
-            move_in: self.move_in,
-            superuser,
-            supergroup,
-            groups: groups(users)?,
-            proxy_users: proxy_rules(proxy_users)?,
-            teams: BTreeMap::new(),
-            account_users: None,
-            snapshot_schedules: BTreeMap::new(),
-            events: events::setting(self.events.as_ref())?,
-            user_weights,
-            permissions_enabled: enabled,
-            inline_limit: inline_limit_bytes,
-            default_replication: replication,
-            default_block_size: block_size,
-            max_directory_items,
-            max_xattrs_per_inode,
-            max_xattr_size: max_xattr_size_bytes,
-            lease_soft_limit_seconds: soft_limit_seconds,
-            lease_hard_limit_seconds: hard_limit_seconds,
-            trash_interval_minutes: self.trash_interval_minutes,
-            audit_log: self.audit_log,
-            observers: self.observers,
-            observer_wait_ms: self.observer_wait_ms,
-            roles_managed_by: Some(self.managed_by),
-            // Only haadmin forces roles. Settings with a newer generation reset them.
-            forced_roles: BTreeMap::new(),
-            min_block_size: min_block_size_bytes.filter(|bytes| *bytes != 0),
-            access_time_precision_ms: self.access_time_precision_milliseconds.filter(|ms| *ms != 0),
-            empty_trash: self.empty_trash,
-            trash_checkpoint_interval_minutes: self
-                .trash_checkpoint_interval_minutes
-                .filter(|minutes| *minutes != 0),
-            undelete: retention("spec.undelete.retentionHours", kept_for)?
-                .map(|retention_hours| UndeleteSettings { retention_hours }),
-            tablestore: None,
-            backup: None,
-        };
-        settings.set_backup(self.backup);
-        // The servers check the settings too. An error here reaches the user sooner.
-        settings.check().map_err(|error| Invalid::field("spec", error.to_string()))?;
-        Ok(settings)
     }
+    let settings = serde_json::from_value(settings)
+        .map_err(|error| Invalid::field("spec", error.to_string()))?;
+    Ok(Settings { inherit, ..settings })
+}
+
+/// Checks the rules whose errors name a field of the spec.
+fn check(spec: &MetadataClusterSpec) -> Result<(), Invalid> {
+    let MetadataClusterSpec { limits, leases, defaults, permissions, .. } = spec;
+    Settings::check_weights(&limits.user_weights)
+        .map_err(|error| Invalid::field("spec.limits.userWeights", error))?;
+    if leases.hard_limit_seconds < leases.soft_limit_seconds {
+        let message = "must not be smaller than softLimitSeconds";
+        return Err(Invalid::field("spec.leases.hardLimitSeconds", message));
+    }
+    if limits.inline_limit_bytes > MAX_INLINE_LIMIT {
+        let message = format!("must be at most {MAX_INLINE_LIMIT}");
+        return Err(Invalid::field("spec.limits.inlineLimitBytes", message));
+    }
+    let block_size = u64::try_from(defaults.block_size_bytes)
+        .map_err(|_| Invalid::field("spec.defaults.blockSizeBytes", "must be positive"))?;
+    if let Some(min) = limits.min_block_size_bytes.filter(|min| *min > block_size) {
+        let message = format!("must be at most spec.defaults.blockSizeBytes, not {min}");
+        return Err(Invalid::field("spec.limits.minBlockSizeBytes", message));
+    }
+    let Permissions { superuser, supergroup, users, .. } = permissions;
+    let user_names = users.iter().flat_map(|user| [&user.name].into_iter().chain(&user.groups));
+    for name in [superuser, supergroup].into_iter().chain(user_names) {
+        // The schema limits the number of characters, and the servers the number of bytes.
+        check_name(name).map_err(|error| Invalid::field("spec.permissions", error.message))?;
+    }
+    Ok(())
 }
 
 /// The groups of each user, without duplicates.
@@ -182,7 +151,7 @@ pub fn generation_at(generation: u64, format: Format) -> u64 {
 
 /// Names of the observers: the voters with the highest ordinals, and all read replicas. Names
 /// without a server are allowed.
-pub fn observer_names(
+fn observer_names(
     cluster: &str,
     replicas: u32,
     observers: u32,

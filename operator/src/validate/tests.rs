@@ -42,6 +42,35 @@ fn an_empty_spec_gets_the_defaults() {
 }
 
 #[test]
+fn each_field_of_the_spec_has_a_row_or_is_read_by_validate() {
+    let crd = metafs_crds::definition::metadatacluster().unwrap();
+    let spec = &crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
+    let code = [include_str!("mod.rs"), include_str!("servers.rs")].concat();
+    let code = code.replace([' ', '\n', '_'], "").to_lowercase();
+    for name in spec["properties"].as_object().unwrap().keys() {
+        let mut paths = metafs_namespace::settings::ROWS.iter().filter_map(|row| row.path);
+        let has_row = paths.any(|path| path.split('.').next() == Some(name.as_str()));
+        assert!(has_row || code.contains(&format!("spec.{}", name.to_lowercase())), "{name}");
+    }
+}
+
+#[test]
+fn fields_reach_their_settings_and_a_stated_0_is_neither_sent_nor_inherited() {
+    let spec = json!({
+        "tablestore": crate::status::backup::tests::upload_spec(),
+        "permissions": { "enabled": false, "supergroup": "admins" },
+        "limits": { "maxXattrsPerInode": 0, "minBlockSizeBytes": 0 },
+        "emptyTrash": false,
+    });
+    let settings = valid(serde_json::from_value(spec).unwrap()).settings;
+    assert_eq!((settings.permissions_enabled, settings.supergroup.as_str()), (false, "admins"));
+    assert_eq!((settings.max_xattrs_per_inode, settings.min_block_size), (0, None));
+    assert_eq!(settings.empty_trash, Some(false));
+    let inherits = ["minBlockSize", "emptyTrash", "events"].map(|name| settings.inherits(name));
+    assert_eq!(inherits, [false, false, true]);
+}
+
+#[test]
 fn observers_are_the_highest_voters_and_all_read_replicas() {
     let observers = |replicas, observers, read_replicas| {
         let spec = MetadataClusterSpec {
