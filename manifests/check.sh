@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks that the generated files match the sources: the resource definition and its copy in the
-# chart, the resource's reference, and the one-file install, which has the chart's defaults.
+# chart, the references of the resource and the settings, and the one-file install, which has the
+# chart's defaults.
 #   manifests/check.sh          compares them, and shows the differences
 #   manifests/check.sh --write  writes them
 #
@@ -32,12 +33,14 @@ crdgen() {
 }
 crdgen >"$work/crd.yaml"
 crdgen reference >"$work/resource.md"
+crdgen settings >"$work/settings.md"
 
 case ${1:-} in
 --write)
     cp "$work/crd.yaml" crds/metadataclusters.yaml
     cp "$work/crd.yaml" "$chart/files/metadataclusters.yaml"
     cp "$work/resource.md" docs/reference/resource.md
+    cp "$work/settings.md" docs/reference/settings.md
     ;;
 "") ;;
 *)
@@ -78,4 +81,5 @@ same crds/metadataclusters.yaml "$work/crd.yaml"
 same "$chart/files/metadataclusters.yaml" "$work/crd.yaml"
 same manifests/install.yaml "$work/install.yaml"
 same docs/reference/resource.md "$work/resource.md"
+same docs/reference/settings.md "$work/settings.md"
 exit $status

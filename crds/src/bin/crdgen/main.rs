@@ -1,5 +1,7 @@
 //! Prints the CustomResourceDefinition of metafs as YAML. `crdgen reference` prints the reference
-//! of the resource as Markdown.
+//! of the resource as Markdown, and `crdgen settings` that of the settings.
+
+mod settings;
 
 use std::io::Write;
 use std::process::ExitCode;
@@ -9,8 +11,9 @@ fn main() -> ExitCode {
     let text = match (arguments.next().as_deref(), arguments.next()) {
         (None, None) => metafs_crds::definition::metadatacluster_yaml(),
         (Some("reference"), None) => metafs_crds::reference::metadatacluster_markdown(),
+        (Some("settings"), None) => Ok(settings::markdown()),
         _ => {
-            eprintln!("usage: crdgen [reference]");
+            eprintln!("usage: crdgen [reference|settings]");
             return ExitCode::from(2);
         }
     };
