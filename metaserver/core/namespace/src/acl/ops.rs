@@ -5,8 +5,8 @@ use crate::batch::{Actor, Batch};
 use crate::error::Failure;
 use crate::events::Event;
 use crate::ops::ids;
-use crate::path::resolve::{check_access, resolve_path};
-use crate::permission::Checks;
+use crate::path::resolve::resolve_path;
+use crate::permission::{Checks, check_access};
 use crate::reply::Reply;
 use crate::rows::Rows;
 

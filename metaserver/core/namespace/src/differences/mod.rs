@@ -12,19 +12,17 @@ pub mod survey;
 
 use serde::{Deserialize, Serialize};
 
-use crate::caller::Caller;
 use crate::inode::Inode;
-use crate::permission::access::STICKY;
 
-const OWNER_BITS: u16 = 0o700;
+pub(crate) const OWNER_BITS: u16 = 0o700;
 
 /// In what directories differ: the value of a mark.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Differences {
     /// The owner, or the owner's rights.
-    owner: bool,
+    pub(crate) owner: bool,
     /// Mode, group or ACL.
-    mode: bool,
+    pub(crate) mode: bool,
 }
 
 impl Differences {
@@ -45,17 +43,6 @@ impl Differences {
 
     pub(crate) fn with(self, other: Self) -> Self {
         Self { owner: self.owner || other.owner, mode: self.mode || other.mode }
-    }
-
-    /// Whether this mark of `top` proves that a caller with all rights on `top` may remove
-    /// everything below it.
-    pub(crate) fn allow_removal(self, caller: &Caller, top: &Inode) -> bool {
-        if *top.owner == *caller.user {
-            return !self.owner;
-        }
-        // The caller may own a directory below, and then has the owner's rights there.
-        let suits_an_owner = top.permission & OWNER_BITS == OWNER_BITS;
-        !self.mode && top.permission & STICKY == 0 && (!self.owner || suits_an_owner)
     }
 }
 

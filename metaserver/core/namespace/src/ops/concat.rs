@@ -12,9 +12,9 @@ use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::events::Event;
 use crate::inode::{FileBody, Inode};
 use crate::path;
-use crate::path::resolve::{ResolvedPath, check_access, expect_file, not_found, resolve_path};
+use crate::path::resolve::{ResolvedPath, expect_file, not_found, resolve_path};
 use crate::permission::access::Access;
-use crate::permission::{Checks, check_inode_access, check_sticky};
+use crate::permission::{Checks, Subject, check_access};
 use crate::quota::usage::{Delta, verify_quota, verify_total};
 use crate::reply::Reply;
 use crate::rows::Rows;
@@ -128,15 +128,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let (Some(parent), Some((parent_path, name))) = (to.parent(), path::split(path)) else {
             return Ok(None);
         };
+        let read_and_remove = Checks {
+            target: Some(Access::READ),
+            parent: Some(Access::WRITE),
+            sticky: true,
+            ..Checks::default()
+        };
         if path::parent(to.path) != Some(parent_path) {
             // This fails in any case. These checks find the error that HDFS returns.
             let resolved = resolve_path(self, caller, path, false)?;
-            let read_and_remove = Checks {
-                target: Some(Access::READ),
-                parent: Some(Access::WRITE),
-                sticky: true,
-                ..Checks::default()
-            };
             check_access(caller, &resolved, read_and_remove)?;
             return Ok(resolved.target().cloned());
         }
@@ -145,13 +145,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Some(entry) => self.overlay.inode(entry.child)?,
             None => None,
         };
-        if let Some(source) = &source {
-            check_sticky(caller, parent, parent_path, source, path)?;
-        }
-        check_inode_access(caller, parent, Access::WRITE, parent_path)?;
-        if let Some(source) = &source {
-            check_inode_access(caller, source, Access::READ, path)?;
-        }
+        let entry =
+            Subject::Entry { parent, inode: source.as_deref(), path: &mut || Ok(path.into()) };
+        check_access(caller, entry, read_and_remove)?;
         Ok(source)
     }
 }

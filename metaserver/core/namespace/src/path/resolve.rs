@@ -13,7 +13,7 @@ use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Dentry, Inode, ROOT};
 use crate::keys;
 use crate::path;
-use crate::permission::{self, Checks, PathChain};
+use crate::permission::{Checks, PathChain, check_access};
 use crate::rows::{Rows, read_entries, read_row};
 use crate::snapshots::DOT_SNAPSHOT;
 
@@ -283,24 +283,12 @@ pub(crate) fn resolve_path<'p>(
     create: bool,
 ) -> Result<ResolvedPath<'p>, Failure> {
     let resolved = lookup_path(tree, path)?;
-    permission::traverse(caller, &resolved.chain(), create)?;
+    check_access(caller, &resolved, Checks { create, ..Checks::default() })?;
     if resolved.leads_to_snapshots() {
         let message = "Modification on a read-only snapshot is disallowed";
         return Err(FsError::new(ErrorKind::SnapshotAccessControl, message).into());
     }
     Ok(resolved)
-}
-
-/// Checks the rights that an operation needs besides traversal, which [`resolve_path`] checks.
-pub(crate) fn check_access(
-    caller: &Caller,
-    resolved: &ResolvedPath<'_>,
-    want: Checks,
-) -> Result<(), FsError> {
-    if caller.superuser && !want.owner {
-        return Ok(());
-    }
-    permission::check(caller, &resolved.chain(), want)
 }
 
 /// The error while the namespace has no settings yet.

@@ -7,9 +7,9 @@ use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::path::MAX_PATH_DEPTH;
 use crate::path::reserved::{BY_ID, path_within, real_path};
-use crate::path::resolve::{Tree, lookup_path};
+use crate::path::resolve::{ResolvedPath, Tree, lookup_path};
 use crate::permission::access::Access;
-use crate::permission::{has_access, traverse};
+use crate::permission::{Checks, Subject, check_access, is_allowed};
 
 /// Returns what `caller` may learn from the failure of an operation on the path `given`.
 #[cold]
@@ -57,9 +57,17 @@ pub(crate) fn conceal_quota(
 
 /// Whether the caller can find the path by listing directories.
 fn is_visible(tree: &mut impl Tree, caller: &Caller, real: &str) -> Result<bool, Failure> {
-    let resolved = lookup_path(tree, real)?;
-    let mut above = resolved.ancestors().iter();
-    Ok(caller.superuser || above.all(|inode| has_access(caller, inode, Access::READ_EXECUTE)))
+    Ok(first_closed(caller, &lookup_path(tree, real)?).is_none())
+}
+
+/// The index of the first directory above the path that the caller may not list.
+fn first_closed(caller: &Caller, resolved: &ResolvedPath<'_>) -> Option<usize> {
+    (0..resolved.ancestors().len()).find(|&at| !grants(caller, resolved, at, Access::READ_EXECUTE))
+}
+
+fn grants(caller: &Caller, resolved: &ResolvedPath<'_>, index: usize, access: Access) -> bool {
+    let (inode, path) = (&resolved.inodes[index], &mut || Ok(resolved.path_of(index)));
+    is_allowed(caller, Subject::Inode { inode, path }, Checks::on_target(access))
 }
 
 fn conceal_path(
@@ -73,14 +81,14 @@ fn conceal_path(
         (Failure::Fs(error), Ok(resolved)) if !caller.superuser => (error, resolved),
         (failure, Ok(_)) | (_, Err(failure)) => return failure,
     };
-    let mut above = resolved.ancestors().iter();
-    let Some(closed) = above.find(|inode| !has_access(caller, inode, Access::READ_EXECUTE)) else {
+    let Some(closed) = first_closed(caller, &resolved) else {
         return error.into();
     };
-    Failure::Fs(match traverse(caller, &resolved.chain(), false) {
+    Failure::Fs(match check_access(caller, &resolved, Checks::default()) {
         // This denial names the closed directory, which the caller can see.
-        Err(denial) if !has_access(caller, closed, Access::EXECUTE) => denial,
-        Err(denial) => without_names(denial.kind, caller, given),
+        Err(Failure::Fs(denial)) if !grants(caller, &resolved, closed, Access::EXECUTE) => denial,
+        Err(Failure::Fs(denial)) => without_names(denial.kind, caller, given),
+        Err(storage) => return storage,
         Ok(()) if error.message.contains('/') => without_names(error.kind, caller, given),
         Ok(()) => error,
     })

@@ -7,13 +7,14 @@ use crate::caller::Caller;
 use crate::differences::survey;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::inode::{Inode, Kind};
+use crate::path;
 use crate::path::resolve::{Committed, Tree as _};
 use crate::permission::access::Access;
+use crate::permission::{Checks, Subject, denied, is_allowed};
 use crate::rows::{Rows, read_entries};
 use crate::snapshots::SnapshotRef;
 use crate::snapshots::versions::Version;
 use crate::view::View;
-use crate::{path, permission};
 
 /// Entries that are read together.
 const PAGE: usize = 32;
@@ -45,11 +46,11 @@ struct Level {
     unseen: u64,
 }
 
-impl ListCheck {
-    fn path(&self, top: &str, name: &str) -> String {
-        let names = self.levels.iter().skip(1).map(|level| level.name.as_str()).chain([name]);
-        path::join(top, &Vec::from_iter(names).join("/"))
-    }
+/// The path of `directory`, which is in the last of `levels`. Without levels it is the top.
+fn path_of(top: &str, levels: &[Level], directory: &Inode) -> String {
+    let [_, below @ ..] = levels else { return top.to_owned() };
+    let names = below.iter().map(|level| level.name.as_str()).chain([directory.name.as_str()]);
+    path::join(top, &Vec::from_iter(names).join("/"))
 }
 
 impl<R: Rows + ?Sized> View<'_, R> {
@@ -70,7 +71,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let Some(top) = self.find(caller, path)?.filter(|top| top.is_directory()) else {
             return Ok(true);
         };
-        permission::check_inode_access(caller, &top, Access::READ_EXECUTE, path)?;
+        self.check_list(caller, path, &[], &top)?;
         if check.levels.first().is_some_and(|level| level.directory == top.id)
             && check.snapshot == top.snapshot()
         {
@@ -79,7 +80,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             let unsure = check.levels.iter_mut().filter(|level| has_changed && level.unseen > 0);
             unsure.for_each(|level| level.unseen = u64::MAX);
         } else {
-            check.levels = Vec::from_iter(self.level_for(caller, &top)?);
+            check.levels = Vec::from_iter(self.level_for(caller, path, &[], &top)?);
         }
         (check.checksum, check.snapshot) = (self.state.checksum, top.snapshot());
         let limit = check.cost.saturating_add(budget);
@@ -100,11 +101,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
         if let Some(id) = level.pending.pop() {
             check.cost += 1;
             if let Some(child) = rows.inode(id)? {
-                if !permission::has_access(caller, &child, Access::READ_EXECUTE) {
-                    let path = check.path(top, &child.name);
-                    permission::check_inode_access(caller, &child, Access::READ_EXECUTE, &path)?;
-                }
-                check.levels.extend(self.level_for(caller, &child)?);
+                self.check_list(caller, top, &check.levels, &child)?;
+                check.levels.extend(self.level_for(caller, top, &check.levels, &child)?);
             }
             return Ok(());
         }
@@ -117,25 +115,59 @@ impl<R: Rows + ?Sized> View<'_, R> {
         if entries.len() < PAGE {
             level.unseen = 0;
         }
+        let (depth, list) = (check.levels.len() - 1, Checks::on_target(Access::READ_EXECUTE));
         for (name, entry) in entries {
+            let level = &mut check.levels[depth];
             level.last = name;
             if entry.kind == Kind::Directory
                 && let Some(child) = rows.inode_of(level.directory, &level.last, entry)?
             {
                 level.unseen = level.unseen.saturating_sub(child.usage().directories);
                 if child.has_subdirectories()
-                    || !permission::has_access(caller, &child, Access::READ_EXECUTE)
+                    || !self.grants(caller, top, &check.levels, &child, list)
                 {
-                    level.pending.push(child.id);
+                    check.levels[depth].pending.push(child.id);
                 }
             }
         }
-        level.pending.reverse();
+        check.levels[depth].pending.reverse();
         Ok(())
     }
 
+    /// The error names the top as the caller wrote it, because the real path may be hidden.
+    fn check_list(
+        &self,
+        caller: &Caller,
+        top: &str,
+        levels: &[Level],
+        directory: &Inode,
+    ) -> Result<(), FsError> {
+        if self.grants(caller, top, levels, directory, Checks::on_target(Access::READ_EXECUTE)) {
+            return Ok(());
+        }
+        Err(denied(caller, directory, Access::READ_EXECUTE, &path_of(top, levels, directory)))
+    }
+
+    fn grants(
+        &self,
+        caller: &Caller,
+        top: &str,
+        levels: &[Level],
+        inode: &Inode,
+        want: Checks,
+    ) -> bool {
+        let path = &mut || Ok(path_of(&self.real_path(top)?, levels, inode));
+        is_allowed(caller, Subject::Inode { inode, path }, want)
+    }
+
     /// `None`: the caller, who may list `directory`, may certainly list all below it.
-    fn level_for(&self, caller: &Caller, directory: &Inode) -> Result<Option<Level>, RowsError> {
+    fn level_for(
+        &self,
+        caller: &Caller,
+        top: &str,
+        levels: &[Level],
+        directory: &Inode,
+    ) -> Result<Option<Level>, RowsError> {
         let (unseen, tree) =
             (directory.usage().directories.saturating_sub(1), &mut Committed(self.rows));
         // A mark that allows a removal proves that no directory grants less than the top.
@@ -145,8 +177,11 @@ impl<R: Rows + ?Sized> View<'_, R> {
             None if survey::position(tree)?.is_some() => Ok(None),
             None => tree.differences_below(directory).map(Some),
         };
-        let is_proven =
-            unseen == 0 || mark()?.is_some_and(|mark| mark.allow_removal(caller, directory));
+        let proves = |mark| {
+            let want = Checks { below: Some(mark), ..Checks::default() };
+            self.grants(caller, top, levels, directory, want)
+        };
+        let is_proven = unseen == 0 || mark()?.is_some_and(proves);
         Ok((!is_proven).then(|| Level {
             directory: directory.id,
             name: directory.name.to_string(),

@@ -34,9 +34,9 @@ use crate::keys;
 use crate::path::reserved::real_path;
 use crate::path::resolve::{Committed, Tree, lookup_path};
 use crate::path::{self, MAX_PATH_LENGTH};
-use crate::permission;
 use crate::permission::access::{Access, STICKY};
 use crate::permission::hidden_names::conceal;
+use crate::permission::{Checks, Subject, check_access, is_allowed};
 use crate::rows::Rows;
 
 /// Limit of entries that a command visits while it is applied. The leader walks larger trees.
@@ -139,7 +139,7 @@ pub(crate) fn check_below(
         return Ok(true);
     }
     let has_marks = survey::position(tree)?.is_none();
-    if has_marks && tree.differences_below(top)?.allow_removal(caller, top) {
+    if has_marks && is_proven(tree, caller, top, path, top)? {
         return Ok(true);
     }
     let mut position = Position::new(top.clone(), Vec::new());
@@ -164,13 +164,12 @@ pub(crate) fn check_below(
         let Some(child) = tree.inode(entry.child)? else {
             return Err(keys::dangling(directory.id, &name, entry.child).into());
         };
-        if permission::sticky_violated(caller, directory, &child) {
-            let above = path_below(tree, top, path, directory)?;
-            let path = path::join(&above, &child.name);
-            permission::check_sticky(caller, directory, &above, &child, &path)?;
-        }
+        let child_path =
+            &mut || Ok(path::join(&path_below(tree, top, path, directory)?, &child.name));
+        let subject = Subject::Entry { parent: directory, inode: Some(&child), path: child_path };
+        check_access(caller, subject, Checks { sticky, ..Checks::default() })?;
         if check_directory(tree, caller, top, path, &child)?
-            && !(has_marks && tree.differences_below(&child)?.allow_removal(caller, &child))
+            && !(has_marks && is_proven(tree, caller, top, path, &child)?)
         {
             position = Position::new(child, Vec::new());
         }
@@ -189,11 +188,22 @@ fn check_directory(
     let Some(body) = inode.directory().filter(|body| body.children > 0) else {
         return Ok(false);
     };
-    if !permission::has_access(caller, inode, Access::ALL) {
-        let path = path_below(tree, top, path, inode)?;
-        permission::check_inode_access(caller, inode, Access::ALL, &path)?;
-    }
+    let path = &mut || Ok(path_below(tree, top, path, inode)?);
+    check_access(caller, Subject::Inode { inode, path }, Checks::on_target(Access::ALL))?;
     Ok(body.below.directories > 0 || inode.permission & STICKY != 0)
+}
+
+/// Whether the mark of `inode` makes a walk below it unnecessary.
+fn is_proven(
+    tree: &mut impl Tree,
+    caller: &Caller,
+    top: &Inode,
+    path: &str,
+    inode: &Arc<Inode>,
+) -> Result<bool, RowsError> {
+    let want = Checks { below: Some(tree.differences_below(inode)?), ..Checks::default() };
+    let path = &mut || Ok(path_below(tree, top, path, inode)?);
+    Ok(is_allowed(caller, Subject::Inode { inode, path }, want))
 }
 
 /// Reads the parent directory of an inode.

@@ -8,12 +8,13 @@ use crate::caller::Caller;
 use crate::error::Failure;
 use crate::features::DIFFERENCES;
 use crate::inode::Inode;
-use crate::permission;
 use crate::permission::access::{Access, STICKY};
+use crate::permission::{Checks, Subject, is_allowed};
 use crate::reply::Reply;
 use crate::rows::Rows;
 use crate::state::SubtreeCheck;
 use crate::subtree::check_below;
+use crate::{keys, path};
 
 /// Limit of registered checks. A new one ends the oldest.
 const MAX_CHECKS: usize = 16;
@@ -105,10 +106,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 return Ok(false);
             };
             let caller = &check.caller;
-            Ok(permission::has_access(caller, &parent, Access::ALL)
-                && !permission::sticky_violated(caller, &parent, &child)
+            let path = path::join(&batch.path_of_chain(above)?, &child.name);
+            let entry = Subject::Entry {
+                parent: &parent,
+                inode: Some(&child),
+                path: &mut || Ok(path.clone()),
+            };
+            let remove = Checks { parent: Some(Access::ALL), sticky: true, ..Checks::default() };
+            Ok(is_allowed(caller, entry, remove)
                 && (from.contains(&check.directory)
-                    || batch.check_small_tree(caller, &child, "")?))
+                    || batch.check_small_tree(caller, &child, &path)?))
         })
     }
 
@@ -122,16 +129,30 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if inode.directory().is_some_and(|body| body.children > 0) {
                 // Finding the entries that a sticky bit protects would take a walk.
                 let open = inode.permission & STICKY == 0 || *inode.owner == *caller.user;
-                if !open || !permission::has_access(caller, &inode, Access::ALL) {
+                let subject =
+                    Subject::Inode { inode: &inode, path: &mut || batch.path_of_chain(chain) };
+                if !open || !is_allowed(caller, subject, Checks::on_target(Access::ALL)) {
                     return Ok(false);
                 }
             }
             if id == check.directory {
                 return Ok(true);
             }
-            let parent = batch.overlay.inode(inode.parent)?;
-            Ok(parent.is_some_and(|parent| !permission::sticky_violated(caller, &parent, &inode)))
+            let Some(parent) = batch.overlay.inode(inode.parent)? else { return Ok(false) };
+            let path = &mut || batch.path_of_chain(chain);
+            let entry = Subject::Entry { parent: &parent, inode: Some(&inode), path };
+            Ok(is_allowed(caller, entry, Checks { sticky: true, ..Checks::default() }))
         })
+    }
+
+    /// The path of the last inode in `chain`, which starts with the root.
+    fn path_of_chain(&mut self, chain: &[u64]) -> Result<String, Failure> {
+        let mut names = Vec::new();
+        for &id in chain.iter().skip(1) {
+            let missing = || keys::corrupt(&keys::inode(id), "missing".into());
+            names.push(self.overlay.inode(id)?.ok_or_else(missing)?.name.clone());
+        }
+        Ok(format!("/{}", names.join("/")))
     }
 
     /// Ends the checks of directories in `chain` for which `keep` returns false or an error for the

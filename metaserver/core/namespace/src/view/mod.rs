@@ -22,12 +22,10 @@ use crate::inode::{Inode, ROOT};
 use crate::keys;
 use crate::move_in::MoveIn;
 use crate::path::reserved;
-use crate::path::resolve::{
-    Committed, ResolvedPath, check_access, lookup_path, not_formed, not_found,
-};
+use crate::path::resolve::{Committed, ResolvedPath, lookup_path, not_formed, not_found};
 use crate::permission::access::Access;
 use crate::permission::hidden_names::conceal;
-use crate::permission::{self, Checks};
+use crate::permission::{self, Checks, check_access};
 use crate::reply::{Content, FileStatus, Totals};
 use crate::rows::Rows;
 use crate::settings::{Settings, TablestoreMode};
@@ -286,7 +284,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
                 if resolved.leads_to_snapshots() {
                     self.enter_snapshot(&mut resolved)?;
                 }
-                permission::traverse(&effective, &resolved.chain(), false)?;
+                check_access(&effective, &resolved, Checks::default())?;
                 query(&resolved)
             })
             .map_err(|failure| conceal(tree, &effective, path, failure))
@@ -299,8 +297,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         resolved: &ResolvedPath<'_>,
         access: Access,
     ) -> Result<(), Failure> {
-        let target = Checks { target: Some(access), ..Checks::default() };
-        Ok(check_access(&*self.effective_caller(caller)?, resolved, target)?)
+        check_access(&*self.effective_caller(caller)?, resolved, Checks::on_target(access))
     }
 
     pub(crate) fn effective_caller<'c>(

@@ -1,8 +1,13 @@
 //! Tests permission checks of single inodes and of paths, and all messages.
 
+use std::sync::Arc;
+
 use super::*;
 use crate::acl::{AclEntry, parse_acl_spec};
-use crate::inode::test_inodes;
+use crate::caller::UNKNOWN_GROUPS;
+use crate::inode::{Inode, test_inodes};
+use crate::permission::{check_set_owner, check_superuser, effective_caller, symbolic};
+use crate::{FsError, Mutation, Settings};
 
 const READ: Access = Access::READ;
 const WRITE: Access = Access::WRITE;
@@ -47,7 +52,14 @@ fn check_path(
 ) -> Result<(), FsError> {
     let names: Vec<&str> = path.split('/').filter(|n| !n.is_empty()).collect();
     let chain = PathChain { inodes, names: &names, path };
-    check(caller, &chain, want)
+    check(caller, Subject::Path(chain), want)
+}
+
+fn check(caller: &Caller, subject: Subject<'_>, want: Checks) -> Result<(), FsError> {
+    check_access(caller, subject, want).map_err(|failure| match failure {
+        Failure::Fs(error) => error,
+        other => panic!("{other}"),
+    })
 }
 
 fn denial(caller: &Caller, inodes: &[Arc<Inode>], path: &str, want: Checks) -> String {
@@ -200,7 +212,31 @@ fn sticky_bit_protects_entries_of_others() {
     // Without the sticky check, WRITE is enough.
     let write = Checks { sticky: false, ..want };
     assert_eq!(check_path(&joe, &inodes, "/a/f", write), Ok(()));
-    assert!(check_sticky(&joe, &inodes[1], "/a", &inodes[2], "/a/f").is_err());
+}
+
+#[test]
+fn an_entry_gets_the_same_answer_as_its_whole_path() {
+    let joe = caller("joe", &[]);
+    let remove = Checks { parent: Some(WRITE), sticky: true, ..target(READ) };
+    let add = Checks { ancestor: Some(WRITE), ..Checks::default() };
+    let own = Checks { owner: true, ..Checks::default() };
+    for all in [0o755, 0o777, 0o1755, 0o1777].map(chain) {
+        for inodes in [&all[..], &all[..2]] {
+            for want in [remove, add, own] {
+                let (parent, inode) = (&inodes[1], inodes.get(2).map(Arc::as_ref));
+                let entry = Subject::Entry { parent, inode, path: &mut || Ok("/a/f".into()) };
+                assert_eq!(check(&joe, entry, want), check_path(&joe, inodes, "/a/f", want));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_path_is_built_only_for_a_message() {
+    let (joe, inode) = (caller("joe", &[]), &file("f", "alice", "staff", 0o644));
+    let path = &mut || panic!("the path was built");
+    assert_eq!(check(&joe, Subject::Inode { inode, path }, target(READ)), Ok(()));
+    assert!(!is_allowed(&joe, Subject::Inode { inode, path }, target(WRITE)));
 }
 
 #[test]
