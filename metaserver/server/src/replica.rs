@@ -3,6 +3,7 @@
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Instant;
 
 use metafs_consensus::fatal::Fatal;
 use metafs_consensus::identity::Identity;
@@ -11,11 +12,14 @@ use metafs_consensus::{
     FatalReason, MAX_COMMAND, Node, NodeConfig, OnProgress, ProposeError, RaftRole, StartError,
     StateMachine as _, Verdict, Volume,
 };
+use metafs_datanodes::Datanodes;
 use metafs_format::Form as _;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::events::log::EventPage;
 use metafs_namespace::move_out::MoveOutPhase;
-use metafs_namespace::{Command, ErrorKind, Failure, FsError, Rows, RowsError, Settings, View};
+use metafs_namespace::{
+    Command, ErrorKind, Failure, FsError, Restrictions, Rows, RowsError, Settings, View,
+};
 use metafs_store::command::{self, CommandResult};
 use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
 use prometheus_client::registry::Registry;
@@ -136,26 +140,19 @@ impl Replica {
         self.store.state_id()
     }
 
-    /// Whether the cluster follows an HDFS or awaits its import, as far as this replica has applied
-    /// the log.
-    pub fn is_following(&self) -> bool {
-        // In this order, an import that begins in between is seen by one of the two.
-        self.awaits_import() || self.store.is_following()
-    }
-
-    /// Whether the cluster is made for a move from HDFS, and is still empty.
-    pub fn awaits_import(&self) -> bool {
-        self.store.awaits_import()
-    }
-
     /// The phase of the way back to HDFS, as far as this replica has applied the log.
     pub fn move_out_phase(&self) -> MoveOutPhase {
         self.store.move_out_phase()
     }
 
-    /// See [`View::is_passive`].
-    pub fn is_passive(&self) -> bool {
-        self.is_following() || self.move_out_phase().is_stopped()
+    /// See [`Datanodes::restrictions`].
+    pub fn restrictions(&self, datanodes: &Datanodes) -> Result<Restrictions, RowsError> {
+        self.view(|view| datanodes.restrictions(view, Instant::now()))?
+    }
+
+    /// Why even the leader is a standby, as far as this replica has applied the log.
+    pub fn passive(&self) -> Restrictions {
+        self.store.passive()
     }
 
     /// The state id of log index 0.

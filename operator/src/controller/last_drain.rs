@@ -22,7 +22,7 @@ use crate::names::datanodes::HostNames;
 use crate::observe::AdminClients;
 use crate::ownership::delete;
 use crate::validate::ValidatedCluster;
-use crate::view::passive::Passive;
+use crate::view::passive;
 use crate::{fetch, finalize, status};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -89,7 +89,7 @@ async fn drain(admin: &AdminClients, servers: &[Status], hosts: &[String]) -> Re
     if !leader.format_version.has(BLOCK_BACKUP) {
         return Ok(Next::KeepVolumes("the format version is too low for a drain".into()));
     }
-    if Passive::of(leader).is_some() {
+    if passive::cause(leader).is_some() {
         return Ok(Next::KeepVolumes("a cluster that moves from or to HDFS cannot drain".into()));
     }
     let name = &leader.own.name;

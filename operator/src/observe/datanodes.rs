@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{Node, PersistentVolumeClaim};
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{Api, ListParams};
 use kube::{Client, ResourceExt};
-use metafs_admin_api::DatanodesStatus;
+use metafs_admin_api::{Action, DatanodesStatus};
 use metafs_crds::{ALLOW_DISRUPTION_ANNOTATION, REPLACE_ANNOTATION, RETIRE_ANNOTATION};
 use tracing::debug;
 
@@ -112,10 +112,10 @@ pub async fn observe(
             .iter()
             .any(|pod| view.scheduling.refused_replacements.contains_key(&pod.name_any())),
         authoritative: leader.is_some_and(|leader| {
-            let backup = leader.status.backup.as_ref();
+            let restrictions = leader.status.restrictions();
             leader.is_followed()
-                && view.passive().is_none()
-                && backup.is_none_or(|backup| !backup.closed && !backup.read_only)
+                && restrictions.allows(Action::Serve)
+                && restrictions.rejecting(Action::Maintain).is_empty()
         }),
     };
     drains::observe(client, fetched, &mut datanodes).await?;

@@ -1,13 +1,12 @@
 //! The condition TakenOver, and `status.hdfsMove`.
 
-use metafs_admin_api::{MoveInStatus, MoveOutPhase, MovePhase, Status};
+use metafs_admin_api::{MoveInStatus, MoveOutPhase, MovePhase, Restriction, Status};
 use metafs_crds::status::MAX_LISTED_OBSTACLES;
 use metafs_crds::{HdfsMoveStatus, MetadataClusterStatus, condition};
 
 use super::condition::ConditionValue;
 use crate::convert::{int, truncate};
-use crate::view::View;
-use crate::view::passive::Passive;
+use crate::view::{View, passive};
 
 fn report(leader: &Status) -> Option<&MoveInStatus> {
     leader.vitals.as_ref()?.move_in.as_ref()
@@ -17,9 +16,9 @@ fn report(leader: &Status) -> Option<&MoveInStatus> {
 pub fn condition(view: &View) -> Option<ConditionValue> {
     let report = report(view.leader()?.status);
     match view.passive() {
-        None | Some(Passive::Following) => report.map(of_report),
-        Some(passive) => (report.is_some() || passive == Passive::AwaitingImport)
-            .then(|| ConditionValue::new(false, passive.reason(), passive.message())),
+        None | Some(Restriction::Following) => report.map(of_report),
+        Some(passive) => (report.is_some() || passive == Restriction::AwaitingImport)
+            .then(|| ConditionValue::new(false, passive.name(), passive.message())),
     }
 }
 
@@ -60,8 +59,8 @@ fn of_report(report: &MoveInStatus) -> ConditionValue {
 /// Returns `status.hdfsMove`. `None`: no move is under way.
 pub fn status(leader: &Status) -> Option<HdfsMoveStatus> {
     let mut status = HdfsMoveStatus::default();
-    if let Some(passive) = Passive::of(leader).filter(|own| *own != Passive::Following) {
-        status.summary = passive.reason().to_owned();
+    if let Some(passive) = passive::cause(leader).filter(|own| *own != Restriction::Following) {
+        status.summary = passive.name().to_owned();
         return Some(status);
     }
     if leader.vitals.as_ref()?.move_out == Some(MoveOutPhase::Preparing) {

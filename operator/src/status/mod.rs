@@ -203,7 +203,7 @@ fn available(
             ConditionValue::new(false, "LeaderNotReady", why_unready(leader.member))
         }
         Some(RestoreLimit::ReadOnly) | None => match view.passive() {
-            Some(passive) => ConditionValue::new(false, passive.reason(), passive.message()),
+            Some(passive) => ConditionValue::new(false, passive.name(), passive.message()),
             None => {
                 let limit = limit.map(|own| format!(" {}", own.message())).unwrap_or_default();
                 let message = format!("The leader {name} serves clients.{limit}");

@@ -37,7 +37,7 @@ pub fn condition(cluster: &ValidatedCluster, view: &View) -> Option<ConditionVal
         return Some(ConditionValue::new(false, "FormatTooLow", message));
     }
     if let Some(passive) = view.passive() {
-        return Some(ConditionValue::unknown(passive.reason(), passive.message()));
+        return Some(ConditionValue::unknown(passive.name(), passive.message()));
     }
     let Some(report) = report(view) else {
         return Some(ConditionValue::unknown(

@@ -5,13 +5,13 @@ use std::time::Duration;
 use metafs_admin_api::verdict::{Facts, Level, Reason, assess};
 use metafs_admin_api::{
     BackupOwner, BackupStatus, BackupVerification, BlockBackupStatus, DrainState, Problem,
-    ProblemReport, RecoveryState, RecoveryStatus, RestoredBlocks, Role, Status, UploadPhase,
-    UploadStatus,
+    ProblemReport, RecoveryState, RecoveryStatus, RestoredBlocks, Restriction, Role, Status,
+    UploadPhase, UploadStatus,
 };
 use metafs_namespace::settings::TablestoreMode;
 
 use crate::view::View;
-use crate::view::passive::Passive;
+use crate::view::passive;
 
 /// Problems that usually pass are reported only after this time. The servers retry by themselves.
 const TRANSIENT: Duration = Duration::from_secs(5);
@@ -139,7 +139,7 @@ pub fn coarse_percent(percent: u8) -> u8 {
 pub struct TriggerState {
     leads: bool,
     heals: bool,
-    passive: Option<Passive>,
+    passive: Option<Restriction>,
     worst_critical: Option<Reason>,
     term: u64,
     settings_generation: Option<u64>,
@@ -198,7 +198,7 @@ impl TriggerState {
         Self {
             leads: status.role == Role::Active,
             heals: status.integrity.healing.is_some(),
-            passive: Passive::of(status),
+            passive: passive::cause(status),
             worst_critical: assess(&Facts::new([status]))
                 .problems
                 .first()

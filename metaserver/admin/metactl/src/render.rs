@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use metafs_admin_api::{Format, Phase, Role, Status};
 use metafs_types::verdict::Facts;
-use metafs_types::{MoveOutPhase, MovePhase};
+use metafs_types::{Action, Restrictions};
 use serde_json::{Value, json};
 
 use crate::cluster_client::ServerReport;
@@ -91,12 +91,18 @@ pub fn note(Status { health, integrity, .. }: &Status) -> String {
 }
 
 /// Says that a leader or an observer answers no client, because of a move from or to HDFS.
-fn passive_note(Status { role, vitals, .. }: &Status) -> Option<String> {
-    let vitals = vitals.as_ref().filter(|_| matches!(role, Role::Active | Role::Observer))?;
-    let is_passive = vitals.awaits_import
-        || vitals.move_in.as_ref().is_some_and(|own| own.phase == MovePhase::Following)
-        || vitals.move_out.is_some_and(MoveOutPhase::is_stopped);
+fn passive_note(status: &Status) -> Option<String> {
+    let is_passive = matches!(status.role, Role::Active | Role::Observer)
+        && !status.restrictions().allows(Action::Serve);
     is_passive.then(|| "a standby to clients and DataNodes".to_owned())
+}
+
+/// One line for each restriction.
+fn restrictions<'a>(known: Restrictions, unknown: impl Iterator<Item = &'a str>) -> String {
+    let known =
+        known.iter().map(|own| format!("{}: {} {}", own.name(), own.message(), own.remedy()));
+    let unknown = unknown.map(|name| format!("{}: A newer metactl explains it.", visible(name)));
+    known.chain(unknown).map(|text| format!("Restriction  {text}\n")).collect()
 }
 
 /// Formats the output of `metactl status`.
@@ -115,6 +121,7 @@ pub fn status(servers: &[ServerReport], facts: &Facts<'_>, problems: &str) -> St
         let _ =
             writeln!(out, "Cluster      {}", latest.cluster_id.as_deref().unwrap_or("not formed"));
         out.push_str(problems);
+        out.push_str(&restrictions(latest.restrictions(), latest.unknown_restrictions()));
         let _ = writeln!(out, "Leader       {leader} (term {})", latest.term);
         let _ =
             writeln!(out, "Version      {}, format {}", version(latest), format_version(servers));
@@ -233,6 +240,16 @@ mod tests {
             &[vec!["wide cell".into(), "x".into()], vec!["y".into(), String::new()]],
         );
         assert_eq!(text, "A          LONG\nwide cell  x\ny\n");
+    }
+
+    #[test]
+    fn each_restriction_has_a_line_even_if_it_is_unknown() {
+        let known = Restrictions::from_iter([metafs_types::Restriction::SafeMode]);
+        assert_eq!(
+            restrictions(known, ["Later"].into_iter()),
+            "Restriction  SafeMode: An administrator has turned safe mode on. Run `hdfs dfsadmin \
+             -safemode leave`.\nRestriction  Later: A newer metactl explains it.\n"
+        );
     }
 
     #[test]

@@ -12,6 +12,7 @@
 //! - [`View`] answers queries. The frontends use it.
 //! - [`inode`] defines the tree, [`path`] resolves paths in it, and [`permission`] checks them.
 //! - [`state`] has the counters of the namespace, and [`settings`] the replicated settings.
+//! - [`restrictions`] says what a cluster must not do in safe mode, in a restore, and so on.
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
 //!   [`features`] what needs which format version. [`format_1`] reads the first release's rows.
 //!
@@ -58,6 +59,7 @@ pub mod path;
 pub mod permission;
 mod quota;
 pub mod reply;
+pub mod restrictions;
 pub mod rows;
 pub mod settings;
 pub mod snapshots;
@@ -76,6 +78,7 @@ pub use error::{ErrorKind, Failure, FsError, RowsError};
 pub use inode::layout::Layout;
 pub use metafs_format::{Feature, Format};
 pub use reply::Reply;
+pub use restrictions::{Action, Restriction, Restrictions};
 pub use rows::changes::{RowChange, RowChanges};
 pub use rows::map::RowMap;
 pub use rows::memory::MemoryRows;

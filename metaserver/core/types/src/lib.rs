@@ -21,6 +21,7 @@ mod network;
 mod node_id;
 mod redundancy;
 mod restored_blocks;
+mod restrictions;
 mod schedules;
 mod security;
 mod status;
@@ -47,6 +48,7 @@ pub use datanodes::{
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
 pub use metafs_namespace::move_out::MoveOutPhase;
+pub use metafs_namespace::{Action, Restriction, Restrictions};
 pub use move_in::{MoveInStatus, MovePhase, SealRequest, TakeOverRequest, UnsealRequest};
 pub use network::{ExternalAddress, ExternalAddresses, Machine, MachinesUpdate};
 pub use node_id::NodeId;

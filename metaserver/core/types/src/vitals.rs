@@ -21,6 +21,10 @@ pub struct Vitals {
     pub now_ms: i64,
     /// By how much the machine's clock is ahead of the cluster time; negative if it is behind.
     pub clock_ahead_seconds: i64,
+    /// The names of the restrictions; read them with [`crate::Status::restrictions`]. Servers
+    /// before 0.4.0 and those that run no Raft do not tell.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restrictions: Option<Vec<String>>,
     /// An administrator has turned safe mode on.
     pub safe_mode: bool,
     /// A transfer of the leadership has named this server as the leader of the present term.

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
 use futures::FutureExt as _;
@@ -22,7 +22,7 @@ use metafs_namespace::events::log::{EventPage, PageReader, Recorder, Tail};
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
     Batch, CallId, Caller, Command, ErrorKind, Failure, Format, FsError, MemoryRows, Mutation, Op,
-    Reply, Rows, RowsError, Settings, View,
+    Reply, Restrictions, Rows, RowsError, Settings, View,
 };
 use parking_lot::RwLock;
 
@@ -82,7 +82,7 @@ impl MemoryBackend {
         *self.state.write() = Some(state);
     }
 
-    /// Sets only [`Backend::is_following`].
+    /// Sets only [`Backend::is_passive`].
     pub fn set_following(&self, is_following: bool) {
         self.is_following.store(is_following, Ordering::SeqCst);
     }
@@ -209,7 +209,11 @@ impl Backend for MemoryBackend {
         self.state.read().unwrap_or(Role::Active)
     }
 
-    fn is_following(&self) -> bool {
+    fn restrictions(&self) -> Result<Restrictions, RowsError> {
+        self.datanodes.restrictions(&View::new(&*self.rows.read())?, Instant::now())
+    }
+
+    fn is_passive(&self) -> bool {
         self.is_following.load(Ordering::SeqCst)
     }
 

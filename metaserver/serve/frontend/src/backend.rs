@@ -9,7 +9,8 @@ use metafs_namespace::blocks::{Block, BlockPool};
 use metafs_namespace::events::log::EventPage;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
-    CallId, Caller, ErrorKind, Failure, FsError, Mutation, Reply, Rows, RowsError, Settings, View,
+    CallId, Caller, ErrorKind, Failure, FsError, Mutation, Reply, Restrictions, Rows, RowsError,
+    Settings, View,
 };
 use metafs_types::{Role, SafeMode};
 
@@ -99,16 +100,15 @@ pub trait Backend: HaService + 'static {
     /// Returns the current HA state of this server.
     fn ha_state(&self) -> Role;
 
-    /// Whether the cluster follows an HDFS. Even its leader is then a standby.
-    fn is_following(&self) -> bool {
-        false
-    }
+    /// Returns the restrictions of this server, in the state that it has applied.
+    ///
+    /// # Errors
+    /// If the storage fails.
+    fn restrictions(&self) -> Result<Restrictions, RowsError>;
 
-    /// Whether even the leader is a standby: the cluster follows an HDFS, or has stopped for the
-    /// way back.
-    fn is_passive(&self) -> bool {
-        self.is_following()
-    }
+    /// Whether a restriction forbids [`metafs_namespace::Action::Serve`], so that even the leader
+    /// is a standby. It reads no row.
+    fn is_passive(&self) -> bool;
 
     /// Returns the state id: a replicated base plus the log index of the last applied entry.
     ///

@@ -15,7 +15,7 @@ use metafs_namespace::access::Access;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::{FileBlock, FileBlocks};
 use metafs_namespace::settings::BackupMode;
-use metafs_namespace::{Caller, ErrorKind, FsError, RowsError};
+use metafs_namespace::{Action, Caller, ErrorKind, FsError, RowsError};
 
 use crate::{Backend, CommittedView};
 
@@ -172,7 +172,7 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
     let is_tiering = backend.settings()?.tiers_blocks();
     let find = |view: &CommittedView<'_>| {
         let current = view.block_by_id(block.id)?.filter(|now| now.block.block == block);
-        Ok(if view.is_read_only()? { None } else { current })
+        Ok(if view.allows(Action::Command)? { current } else { None })
     };
     let (mut first_replica, mut was_evicted) = (None, last.tier.is_tiered());
     while backend.leader_term().is_some()

@@ -77,7 +77,7 @@ fn namesystem(facts: &Facts) -> Attributes {
 }
 
 fn namesystem_state(facts: &Facts) -> Attributes {
-    let state = facts.safe_mode.map(|why| if why.is_empty() { "Operational" } else { "safeMode" });
+    let state = safe_mode(facts).map(|why| if why.is_empty() { "Operational" } else { "safeMode" });
     let own = json!({
         "FSState": state,
         "NumStaleDataNodes": stale(facts),
@@ -145,7 +145,7 @@ fn info(facts: &Facts) -> Attributes {
         "ClusterId": facts.pool.as_ref().map(|pool| &pool.cluster_id),
         "BlockPoolId": facts.pool.as_ref().map(|pool| &pool.pool_id),
         "NNStartedTimeInMillis": facts.started_ms,
-        "Safemode": facts.safe_mode,
+        "Safemode": safe_mode(facts),
         "Total": capacity,
         "Used": used,
         "Free": remaining,
@@ -201,4 +201,13 @@ fn non_dfs_used(facts: &Facts) -> u64 {
 
 fn stale(facts: &Facts) -> u64 {
     sum_of_live(facts, |node| (u128::from(node.silent_ms) >= STALE_AFTER.as_millis()).into())
+}
+
+/// Why safe mode is on; empty if it is off.
+fn safe_mode(facts: &Facts) -> Option<String> {
+    let causes = Vec::from_iter(facts.restrictions?.safe_modes().iter().map(|own| own.message()));
+    Some(match causes.is_empty() {
+        true => String::new(),
+        false => format!("Safe mode is ON. {}", causes.join(" ")),
+    })
 }

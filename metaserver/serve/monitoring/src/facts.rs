@@ -10,7 +10,7 @@ use metafs_load::Load;
 use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::reply::Totals;
 use metafs_namespace::snapshots::SnapshotCounts;
-use metafs_namespace::{FsError, Settings};
+use metafs_namespace::{FsError, Restrictions, Settings};
 use metafs_rpc::RpcMetrics;
 
 use crate::snapshots::SnapshotLists;
@@ -59,8 +59,7 @@ pub struct Facts {
     pub is_secure: bool,
     pub started_ms: i64,
     pub state_id: u64,
-    /// Why safe mode is on; empty if it is off.
-    pub safe_mode: Option<&'static str>,
+    pub restrictions: Option<Restrictions>,
     pub totals: Option<Totals>,
     pub snapshot_counts: Option<SnapshotCounts>,
     /// `None` also if the visitor may not see them.

@@ -2,8 +2,8 @@
 
 use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo, Registration, StorageReport};
 use metafs_frontend::{Role, Space};
-use metafs_namespace::Settings;
 use metafs_namespace::snapshots::SnapshotCounts;
+use metafs_namespace::{Restriction, Settings};
 use serde_json::{Value, json};
 
 use crate::facts::{Addresses, Facts};
@@ -18,7 +18,7 @@ fn facts() -> Facts {
         is_secure: false,
         started_ms: 1,
         state_id: 2,
-        safe_mode: Some(""),
+        restrictions: Some(Default::default()),
         totals: None,
         snapshot_counts: None,
         snapshot_lists: None,
@@ -75,6 +75,18 @@ fn a_leader_shows_counts_of_blocks_only_after_it_has_checked_them() {
     for (name, count) in [("MissingBlocks", 1), ("CorruptBlocks", 2), ("UnderReplicatedBlocks", 3)]
     {
         assert_eq!(shown[name], count, "{name}");
+    }
+}
+
+#[test]
+fn a_drain_shows_as_safe_mode_and_a_restored_namespace_does_not() {
+    for (restriction, state, text) in [
+        (Restriction::Draining, "safeMode", "Safe mode is ON. A backup drain rejects all changes."),
+        (Restriction::Restored, "Operational", ""),
+    ] {
+        let facts = Facts { restrictions: Some([restriction].into_iter().collect()), ..facts() };
+        assert_eq!(bean(&facts, "FSNamesystemState")["FSState"], state);
+        assert_eq!(bean(&facts, "NameNodeInfo")["Safemode"], text);
     }
 }
 

@@ -9,11 +9,11 @@ use axum::http::Method;
 use axum::{Extension, Json};
 use metafs_admin_api::block_jobs::WorkReply;
 use metafs_admin_api::{Done, ErrorCode, LostEnds};
-use metafs_namespace::Op;
 use metafs_namespace::block_backup::BlockBackupOp;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::snapshots::is_holder;
+use metafs_namespace::{Action, Op, Restriction};
 
 use super::audit::Routine;
 use super::give_up::describe;
@@ -44,7 +44,9 @@ pub async fn drain(
             Some("a drain needs a backup with the mode AsyncUpload")
         } else if !view.uploads_blocks()? && view.block_pool()?.is_some() {
             Some("the backup has no contents of files: set backup.blocks.enabled before a drain")
-        } else if view.is_in_safe_mode()? && view.totals()?.open_files > 0 {
+        } else if view.restrictions()?.contains(Restriction::SafeMode)
+            && view.totals()?.open_files > 0
+        {
             Some("open files cannot be closed in safe mode: leave it before a drain")
         } else {
             None
@@ -64,7 +66,7 @@ pub async fn lost_ends(
     let (known, cuts) = (admin.server.datanodes(), method == Method::DELETE);
     let facts = read(&admin, |view| {
         view.check_readable()?;
-        Ok((view.open_files(0)?, view.eras()?.inherited_stamp(), view.is_read_only()?))
+        Ok((view.open_files(0)?, view.eras()?.inherited_stamp(), !view.allows(Action::Maintain)?))
     });
     let (open, inherited, is_read_only) = facts.await?;
     if inherited == 0 {

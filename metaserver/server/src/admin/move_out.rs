@@ -13,7 +13,7 @@ use metafs_admin_api::{
 };
 use metafs_datanodes::{AbsentBlocks, Clearance};
 use metafs_namespace::move_out::{Confirmed, Loss, MoveOut, MoveOutOp, MoveOutPhase, Tally};
-use metafs_namespace::{Op, Reply, Rows, RowsError, View};
+use metafs_namespace::{Action, Op, Reply, Restriction, Rows, RowsError, View};
 
 use super::{AdminError, AdminState, parse};
 use crate::replica::Replica;
@@ -112,7 +112,7 @@ fn describe(
                 missing: with_paths(&view, all.missing, &all.first_missing)?,
             });
         }
-        status.problem = problem(server, &status, view.is_frozen()?);
+        status.problem = problem(server, &status, !view.allows(Action::CleanUp)?);
         let accepted = if record.phase.is_stopped() { record.confirmed.missing_blocks } else { 0 };
         let obstacles = status.obstacles_besides_losses(accepted);
         status.obstacles = obstacles.iter().map(MoveOutObstacle::to_string).collect();
@@ -124,7 +124,8 @@ fn describe(
 async fn observe(admin: &AdminState) -> Result<(MoveOut, MoveOutStatus), AdminError> {
     let (server, node) = (Arc::clone(&admin.server), Arc::clone(admin.node()?));
     node.read().await?;
-    if node.is_following() {
+    let passive = node.passive();
+    if passive.contains(Restriction::Following) || passive.contains(Restriction::AwaitingImport) {
         let message = "this cluster has not taken over, so HDFS still has everything. Run `metactl \
                        move-in unseal` for each sealed NameNode, and start it";
         return Err(AdminError::new(ErrorCode::Conflict, message));

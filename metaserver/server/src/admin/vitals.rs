@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_admin_api::{MoveOutPhase, StorageTotals, Vitals};
+use metafs_admin_api::{MoveOutPhase, Restriction, StorageTotals, Vitals};
 
 use crate::backup::has_suspect_files;
 use crate::serving::client_config::client_access;
@@ -12,19 +12,22 @@ use crate::system::disk::Space;
 
 /// This blocks, as it reads the size of the volume.
 pub(super) fn vitals(server: &ServerState) -> Vitals {
-    let safe_mode = server.node().map(|node| node.view(|view| view.is_in_safe_mode()));
+    let restrictions = server.node().and_then(|node| node.restrictions(server.datanodes()).ok());
     let suspect = server.node().map(|node| node.view(|view| has_suspect_files(view).ok()));
     Vitals {
         now_ms: now_ms(),
         clock_ahead_seconds: server.clock().ahead_seconds(),
-        safe_mode: matches!(safe_mode, Some(Ok(Ok(true)))),
+        restrictions: restrictions.map(|all| all.iter().map(|own| own.name().into()).collect()),
+        safe_mode: restrictions.is_some_and(|all| all.contains(Restriction::SafeMode)),
         leads_on_request: server.node().is_some_and(|node| server.notice().leads_on_request(node)),
         has_suspect_files: matches!(suspect, Some(Ok(Some(true)))),
         volume_bytes: Space::of(&server.config().data_dir).unwrap_or_default().total,
         certificate_seconds_left: server.certificates().and_then(Certificates::seconds_left),
         security_problems: server.security_problems().all(),
         storage: storage(server),
-        awaits_import: server.node().is_some_and(|node| node.awaits_import()),
+        awaits_import: server
+            .node()
+            .is_some_and(|node| node.passive().contains(Restriction::AwaitingImport)),
         client_access: Some(client_access(server.config())),
         failing_schedules: server.failing_schedules().lock().clone(),
         move_in: server.node().and_then(|node| super::move_in::status(server, node).ok()?),

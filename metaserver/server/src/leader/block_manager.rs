@@ -13,7 +13,7 @@ use metafs_datanodes::{BackupFacts, Clearance, Datanodes, Manager, Outcome, Prog
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::TablestoreMode;
-use metafs_namespace::{Op, RowsError, View};
+use metafs_namespace::{Action, Op, RowsError, View};
 
 use super::runner::{Duty, Member, Step, Term};
 use crate::replica::Replica;
@@ -103,10 +103,10 @@ fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
 /// ignore a leader whose volume was reset.
 async fn jump(server: &ServerState, node: &Replica, term: u64) -> Result<(), RowsError> {
     let (datanodes, now) = (server.datanodes(), Instant::now());
-    let (clearance, is_read_only) =
-        node.view(|view| (datanodes.clearance(view, term, now), view.is_read_only()))?;
+    let (clearance, is_allowed) =
+        node.view(|view| (datanodes.clearance(view, term, now), view.allows(Action::Maintain)))?;
     if clearance? == Clearance::AfterJump
-        && !is_read_only?
+        && is_allowed?
         && datanodes.capacity(now).capacity > 0
         && server.propose(Op::Blocks(BlockOp::Jump)).await.is_ok_and(|done| done.reply.is_ok())
     {
@@ -126,10 +126,9 @@ async fn advance(
     let changes = node.take_block_changes();
     update_registry(server, node)?;
     // The snapshot of each step would make a restore or an import write its rows in small pieces.
-    let (pool, is_readable) = node
-        .view(|view| (view.block_pool(), view.check_readable().is_ok() && !view.is_importing()))?;
+    let (pool, is_complete) = node.view(|view| (view.block_pool(), view.allows(Action::Assess)))?;
     let running = manager.take();
-    if pool?.is_none() || !is_readable || leader_term(node) != Some(term) {
+    if pool?.is_none() || !is_complete? || leader_term(node) != Some(term) {
         return Ok(false);
     }
     let mut running =
@@ -168,7 +167,7 @@ fn step(
 ) -> Result<Option<Outcome>, RowsError> {
     node.with_snapshot(|rows| {
         let view = View::new(rows)?;
-        if view.is_importing() || view.check_readable().is_err() {
+        if !view.allows(Action::Assess)? {
             return Ok(None);
         }
         // In the other phases a restore would use an older backup, if any.

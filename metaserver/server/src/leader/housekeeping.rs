@@ -6,10 +6,9 @@
 
 use metafs_consensus::RaftRole;
 use metafs_namespace::features::RUNNING_TIME;
-use metafs_namespace::{Op, Reply, RowsError};
+use metafs_namespace::{Action, Op, Reply, Restrictions, RowsError};
 
 use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
-use super::standing::Standing;
 use crate::clock::Leadership;
 use crate::replica::Replica;
 use crate::state::ServerState;
@@ -27,7 +26,7 @@ const RECORD_TIME_MS: i64 = 600_000;
 /// The input of [`next_task`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Observed {
-    standing: Standing,
+    restrictions: Restrictions,
     /// Deleted trees are not removed yet.
     reap_pending: bool,
     /// Deleted snapshots still have rows.
@@ -42,15 +41,21 @@ struct Observed {
 
 /// Returns the next command to propose. Leases come first, as clients may wait for them.
 fn next_task(observed: Observed) -> Option<Op> {
-    let Observed { standing, reap_pending, merge_pending, leases_expired, kept_expired, is_idle } =
-        observed;
-    if standing.is_read_only && !standing.only_follows {
+    let Observed {
+        restrictions,
+        reap_pending,
+        merge_pending,
+        leases_expired,
+        kept_expired,
+        is_idle,
+    } = observed;
+    if !restrictions.allows(Action::CleanUp) {
         None
-    } else if leases_expired && !standing.only_follows {
+    } else if leases_expired && restrictions.allows(Action::Maintain) {
         Some(Op::ExpireLeases { max_files: LEASE_BATCH })
     } else if reap_pending {
         Some(Op::Reap { max_inodes: REAP_BATCH })
-    } else if kept_expired && standing.may_destroy() {
+    } else if kept_expired && restrictions.allows(Action::Destroy) {
         Some(Op::ExpireKept)
     } else if merge_pending {
         Some(Op::MergeSnapshots { max_rows: MERGE_BATCH })
@@ -87,11 +92,11 @@ async fn synchronise_clock(server: &ServerState, node: &Replica) -> Result<(), R
 }
 
 fn observe(member @ Member { server, node }: &Member) -> Result<Observed, RowsError> {
-    let standing = member.standing()?;
+    let restrictions = member.restrictions()?;
     node.view(|view| {
         let now_ms = server.clock().time(view.time_ms());
         Ok(Observed {
-            standing,
+            restrictions,
             reap_pending: view.pending_reap(),
             merge_pending: view.snapshot_counts()?.merging > 0,
             leases_expired: view.leases_expired(now_ms)?,
@@ -109,7 +114,7 @@ async fn close_kept_files(
     node: &Replica,
     cursor: &mut Vec<u8>,
 ) -> Result<(), RowsError> {
-    if node.view(|view| view.is_read_only())?? {
+    if !node.view(|view| view.allows(Action::Maintain))?? {
         return Ok(());
     }
     let files = node.view(|view| view.open_kept_files(cursor, LEASE_BATCH as usize))??;
@@ -157,12 +162,14 @@ impl Duty for Housekeeping {
 
 #[cfg(test)]
 mod tests {
+    use metafs_namespace::Restriction;
+
     use super::*;
 
     #[test]
     fn leases_come_first_and_kept_trees_expire_only_in_a_trusted_namespace() {
         let all = Observed {
-            standing: Standing::default(),
+            restrictions: Restrictions::default(),
             reap_pending: true,
             merge_pending: false,
             leases_expired: true,
@@ -179,12 +186,12 @@ mod tests {
         assert!(matches!(next_task(merging), Some(Op::MergeSnapshots { .. })));
         let idle = Observed { is_idle: true, ..Observed::default() };
         assert_eq!(next_task(idle), Some(Op::RecordTime { jumped_from_ms: None }));
-        let standing = Standing { is_behind: true, ..all.standing };
-        assert_eq!(next_task(Observed { standing, ..only_kept }), None);
-        let standing = Standing { is_read_only: true, ..all.standing };
-        assert_eq!(next_task(Observed { standing, ..all }), None);
-        let standing = Standing { only_follows: true, ..standing };
-        assert!(matches!(next_task(Observed { standing, ..all }), Some(Op::Reap { .. })));
-        assert_eq!(next_task(Observed { standing, reap_pending: false, ..all }), None);
+        let restrictions = Restrictions::from_iter([Restriction::BlocksFromFuture]);
+        assert_eq!(next_task(Observed { restrictions, ..only_kept }), None);
+        let restrictions = Restrictions::from_iter([Restriction::SafeMode]);
+        assert_eq!(next_task(Observed { restrictions, ..all }), None);
+        let restrictions = Restrictions::from_iter([Restriction::Following]);
+        assert!(matches!(next_task(Observed { restrictions, ..all }), Some(Op::Reap { .. })));
+        assert_eq!(next_task(Observed { restrictions, reap_pending: false, ..all }), None);
     }
 }

@@ -1,7 +1,7 @@
 //! What a server does while it leads.
 //!
 //! Each task is a `Duty`, which the `runner` calls in steps. Before a task destroys anything, it
-//! asks `Standing::may_destroy`.
+//! asks whether `Member::restrictions` allow `Action::Destroy`.
 
 mod assessment;
 mod block_backup;
@@ -11,7 +11,6 @@ mod housekeeping;
 mod inline_files;
 mod runner;
 mod schedules;
-mod standing;
 mod survey;
 mod teams;
 mod token_housekeeping;

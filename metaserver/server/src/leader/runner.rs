@@ -1,12 +1,11 @@
 //! Runs a task of the leader in steps, and tells it whether this server leads.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use metafs_consensus::ProposeError;
-use metafs_namespace::RowsError;
+use metafs_namespace::{Restrictions, RowsError};
 
-use super::standing::Standing;
 use crate::replica::Replica;
 use crate::state::ServerState;
 use crate::state::block_ids::leader_term;
@@ -53,21 +52,9 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// Reads what decides whether anything may be destroyed now.
-    pub fn standing(&self) -> Result<Standing, RowsError> {
-        let datanodes = self.server.datanodes();
-        // In this order, a report that arrives in between is seen by one of the two.
-        let awaits_reports = datanodes.awaits_reports(Instant::now());
-        let is_behind = datanodes.is_namespace_behind();
-        self.node.view(|view| {
-            Ok(Standing {
-                is_loading: view.is_importing() || view.check_readable().is_err(),
-                is_read_only: view.is_read_only()?,
-                only_follows: view.is_passive() && !view.is_frozen()?,
-                awaits_reports: awaits_reports && view.block_pool()?.is_some(),
-                is_behind,
-            })
-        })?
+    /// Reads what decides whether a task may act now.
+    pub fn restrictions(&self) -> Result<Restrictions, RowsError> {
+        self.node.restrictions(self.server.datanodes())
     }
 }
 
@@ -76,7 +63,7 @@ pub(super) async fn run<D: Duty>(member: Member, new: impl Fn() -> D) {
     let mut role = member.node.role();
     let (mut duty, mut last_term, mut is_regained, mut last_error) = (new(), None, false, None);
     loop {
-        let rests = !D::RUNS_BEFORE_TAKEOVER && member.node.is_passive();
+        let rests = !D::RUNS_BEFORE_TAKEOVER && !member.node.passive().is_empty();
         let term = leader_term(&member.node).filter(|_| !rests);
         if std::mem::replace(&mut last_term, term) != term {
             duty = new();

@@ -11,7 +11,7 @@ use metafs_admin_api::TeamsStatus;
 use metafs_namespace::command::QuotaChange;
 use metafs_namespace::inode::Inode;
 use metafs_namespace::settings::Team;
-use metafs_namespace::{Failure, Mutation, Op, Settings, path};
+use metafs_namespace::{Action, Failure, Mutation, Op, Settings, path};
 
 use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 
@@ -69,8 +69,8 @@ impl Teams {
         settings: &Settings,
         team: &Team,
     ) -> anyhow::Result<Option<String>> {
-        let (path, standing) = (&team.path, member.standing()?);
-        if standing.is_loading {
+        let (path, restrictions) = (&team.path, member.restrictions()?);
+        if !restrictions.allows(Action::Assess) {
             return Ok(Some(
                 "the namespace awaits an import, a restore or a check for a backup".into(),
             ));
@@ -94,7 +94,7 @@ impl Teams {
         if mutations.is_empty() {
             return Ok(None);
         }
-        if standing.is_read_only {
+        if !restrictions.allows(Action::Write) {
             return Ok(Some(format!(
                 "{path} cannot change in safe mode, or in a read-only cluster"
             )));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use metafs_load::Lane;
-use metafs_namespace::{Failure, Op};
+use metafs_namespace::{Action, Failure, Op};
 
 use crate::replica::Replica;
 use crate::state::ServerState;
@@ -41,6 +41,6 @@ fn outdated_file(server: &ServerState, node: &Replica, path: &str) -> Result<Opt
         let is_due = !file.is_directory()
             && file.file_ref().snapshot.is_none()
             && settings.is_access_time_due(file.atime, now_ms);
-        Ok((is_due && !view.is_read_only()?).then_some(file.id))
+        Ok((is_due && view.allows(Action::Maintain)?).then_some(file.id))
     })?
 }

@@ -20,10 +20,10 @@ use metafs_load::WritePermit;
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::events::log::EventPage;
-use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
-    CallId, Caller, ErrorKind, FsError, Mutation, Op, Reply, RowsError, Settings,
+    Action, CallId, Caller, ErrorKind, FsError, Mutation, Op, Reply, Restriction, Restrictions,
+    RowsError, Settings,
 };
 use uuid::Uuid;
 
@@ -136,15 +136,8 @@ impl RaftBackend {
     }
 
     /// Why even the leader is a standby.
-    pub(super) fn passive_reason(&self) -> Option<&'static str> {
-        match self.node.move_out_phase() {
-            MoveOutPhase::HandedOver => Some("This server has handed over to HDFS"),
-            phase if phase.is_stopped() => Some("This server has stopped for the way back to HDFS"),
-            _ => self
-                .node
-                .is_following()
-                .then_some("This server follows an HDFS until `metactl move-in take-over`"),
-        }
+    pub(super) fn passive_reason(&self) -> Option<String> {
+        Some(self.node.passive().first()?.error(Action::Serve).message)
     }
 
     /// Sends clients on to the NameNodes as long as the cluster is passive.
@@ -159,10 +152,10 @@ impl RaftBackend {
 
     fn check_writable(&self) -> Result<(), FsError> {
         self.check_authentication()?;
-        let message = "Cannot change the namespace. Name node is in safe mode. Its volume is \
-                       damaged, and recent changes may be missing. See the runbook \
-                       MetafsStoreDamaged.";
-        if self.is_salvage { Err(FsError::new(ErrorKind::SafeMode, message)) } else { Ok(()) }
+        if self.is_salvage {
+            return Err(Restriction::Halted.safe_mode_error("Cannot change the namespace"));
+        }
+        Ok(())
     }
 
     /// Lets a write wait for its user's room in Raft. `None`: this server does not lead.
@@ -359,12 +352,12 @@ impl Backend for RaftBackend {
         }
     }
 
-    fn is_following(&self) -> bool {
-        self.node.is_following()
+    fn restrictions(&self) -> Result<Restrictions, RowsError> {
+        Ok(self.node.restrictions(self.datanodes())?.with(Restriction::Halted, self.is_salvage))
     }
 
     fn is_passive(&self) -> bool {
-        self.node.is_passive()
+        !self.node.passive().is_empty()
     }
 
     fn state_id(&self) -> u64 {

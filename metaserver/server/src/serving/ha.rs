@@ -78,7 +78,7 @@ fn forced_role(settings: &Settings, name: &str, role: DeclaredRole) -> Option<De
 impl HaService for RaftBackend {
     fn not_ready_reason(&self) -> Option<String> {
         match self.ha_state() {
-            _ if self.is_passive() => self.passive_reason().map(str::to_owned),
+            _ if self.is_passive() => self.passive_reason(),
             Role::Active | Role::Standby => None,
             state => Some(format!("State is {state}")),
         }
@@ -92,7 +92,7 @@ impl HaService for RaftBackend {
     async fn transition(&self, to: Role, forced: bool) -> Result<(), HaError> {
         let settings = self.settings().map_err(HaError::Refused)?;
         if let Some(reason) = self.passive_reason() {
-            return (to == Role::Standby).then_some(()).ok_or(HaError::Failed(reason.into()));
+            return (to == Role::Standby).then_some(()).ok_or(HaError::Failed(reason));
         }
         let node = self.node();
         let status = node.status();

@@ -97,13 +97,6 @@ impl Source for Monitored {
             true => Some(Default::default()),
             false => datanodes.blocks_status().zip(datanodes.block_risks()),
         };
-        let safe_mode = backend.peek(|view| Ok(view.is_in_safe_mode()?)).map(|is_manual| {
-            match (is_manual, datanodes.is_namespace_behind()) {
-                (_, true) => "Safe mode is ON. DataNodes have blocks newer than the namespace.",
-                (true, false) => "Safe mode is ON. An administrator has turned it on.",
-                (false, false) => "",
-            }
-        });
         let known = datanodes.datanodes(Instant::now());
         let excess = known.iter().map(|node| datanodes.excess_replicas(&node.registration.uuid));
         Facts {
@@ -113,7 +106,7 @@ impl Source for Monitored {
             is_secure: backend.security().is_on(),
             started_ms: self.started_ms,
             state_id: backend.state_id(),
-            safe_mode,
+            restrictions: backend.restrictions().ok(),
             totals: backend.peek(|view| Ok(view.totals()?)),
             snapshot_counts: backend.peek(|view| Ok(view.snapshot_counts()?)),
             snapshot_lists: shows_users.then(|| SnapshotLists::read(backend)).flatten(),

@@ -6,7 +6,7 @@ use metafs_consensus::{ProposeError, RaftRole};
 use metafs_datanodes::{Clearance, Datanodes};
 use metafs_namespace::blocks::LAST_RESERVED_BLOCK;
 use metafs_namespace::command::BlockOp;
-use metafs_namespace::{Command, ErrorKind, FsError, Mutation, Op};
+use metafs_namespace::{Command, FsError, Mutation, Op, Restriction};
 
 use crate::replica::Replica;
 
@@ -60,11 +60,8 @@ pub async fn prepare(
                 Err(error) => Err(error),
             }
         }
-        Clearance::Denied => Ok(Err(FsError::new(
-            ErrorKind::SafeMode,
-            "Cannot write blocks. Name node is in safe mode.\nDataNodes have blocks that are newer \
-             than the namespace. Restore a newer namespace, or continue with this one by \"hdfs \
-             dfsadmin -safemode forceExit\".",
-        ))),
+        Clearance::Denied => {
+            Ok(Err(Restriction::BlocksFromFuture.safe_mode_error("Cannot write blocks")))
+        }
     }
 }

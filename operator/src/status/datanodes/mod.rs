@@ -5,7 +5,7 @@ pub mod events;
 #[cfg(test)]
 mod tests;
 
-use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus};
+use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus, Restriction};
 use metafs_crds::status::MAX_LISTED_DATANODES;
 use metafs_crds::{DataNodeStatus, DataNodesStatus, PoolStatus, condition};
 
@@ -15,7 +15,6 @@ use crate::decide::datanodes as decide;
 use crate::decide::datanodes::evictions::Evictions;
 use crate::status::condition::ConditionValue;
 use crate::view::datanodes::{DataNodesView, PoolView};
-use crate::view::passive::Passive;
 
 /// Reason of BlocksHealthy while files cannot be read.
 pub const MISSING: &str = "MissingBlocks";
@@ -114,14 +113,14 @@ pub fn remove_volatile_numbers(status: &mut DataNodesStatus) {
 /// is written at once.
 pub fn conditions(
     view: &DataNodesView,
-    passive: Option<Passive>,
+    passive: Option<Restriction>,
 ) -> [(&'static str, ConditionValue); 6] {
     let no_leader = || ConditionValue::unknown("NoLeader", "No leader answers.");
     let of_blocks = |condition: fn(BlocksStatus) -> ConditionValue| match view.blocks() {
         Some(blocks) => condition(blocks),
         None if view.leader.is_none() => no_leader(),
         None => match passive {
-            Some(passive) => ConditionValue::unknown(passive.reason(), passive.message()),
+            Some(passive) => ConditionValue::unknown(passive.name(), passive.message()),
             None => {
                 ConditionValue::unknown("Checking", "The leader has not checked all blocks yet.")
             }

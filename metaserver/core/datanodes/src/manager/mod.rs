@@ -33,7 +33,7 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::GIVE_UP_BLOCK;
 use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::BackupMode;
-use metafs_namespace::{Rows, RowsError, View};
+use metafs_namespace::{Action, Restriction, Rows, RowsError, View};
 
 use crate::block_set::{BlockQueue, BlockSet};
 use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, rules};
@@ -216,7 +216,8 @@ impl Manager {
         let is_following = view.is_following() || view.move_out_phase() == MoveOutPhase::HandedOver;
         let is_behind =
             !is_following && (!future.is_empty() || highest.lead(Counters::of(&pool)) > 0);
-        let may_command = !is_behind && !view.is_read_only()?;
+        let restrictions = view.restrictions()?.with(Restriction::BlocksFromFuture, is_behind);
+        let may_command = restrictions.allows(Action::Command);
         let round = Round::new(&self.datanodes, pool, jumps, &settings, progress, may_command, now);
         let round = Round { is_following, ..round };
 

@@ -7,7 +7,7 @@ use std::time::Instant;
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::BLOCK_FLOOR;
-use metafs_namespace::{Rows, RowsError, View};
+use metafs_namespace::{Restriction, Restrictions, Rows, RowsError, View};
 
 use super::Datanodes;
 use crate::Clearance;
@@ -16,6 +16,23 @@ impl Datanodes {
     /// Whether this leader's manager has found blocks that are newer than the namespace.
     pub fn is_namespace_behind(&self) -> bool {
         self.state.read().leadership.as_ref().is_some_and(|leadership| leadership.is_behind)
+    }
+
+    /// The restrictions of `view`, and those that follow from the reports to this server.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn restrictions<R: Rows + ?Sized>(
+        &self,
+        view: &View<'_, R>,
+        now: Instant,
+    ) -> Result<Restrictions, RowsError> {
+        // In this order, a report that arrives in between is seen by one of the two.
+        let awaits_reports = self.awaits_reports(now) && view.block_pool()?.is_some();
+        Ok(view
+            .restrictions()?
+            .with(Restriction::AwaitingReports, awaits_reports)
+            .with(Restriction::BlocksFromFuture, self.is_namespace_behind()))
     }
 
     /// Decides whether the leader of `term` may use the counters of `view`.

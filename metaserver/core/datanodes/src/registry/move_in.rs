@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::move_in::Facts;
-use metafs_namespace::{Rows, RowsError, View};
+use metafs_namespace::{Action, Rows, RowsError, View};
 
 use super::Datanodes;
 
@@ -43,7 +43,7 @@ impl Datanodes {
         let missing_blocks = self.move_counts().missing.filter(|_| !is_checking);
         Ok(Facts {
             is_importing: view.is_importing(),
-            is_read_only: view.is_frozen()?,
+            is_read_only: !view.allows(Action::CleanUp)?,
             lacks_tokens: false,
             counters: view.block_pool()?.as_ref().map(Counters::of).unwrap_or_default(),
             reported: self.state.read().highest(now),

@@ -1,9 +1,9 @@
 //! Stops for the way back to HDFS, and cancels or hands over.
 
 use metafs_datanodes::{AbsentBlocks, ReplicaState, STALE_AFTER};
-use metafs_namespace::Op;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::move_out::{Confirmed, MoveOutOp};
+use metafs_namespace::{Action, Op};
 
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::datanode::replica;
@@ -16,7 +16,7 @@ fn stop(cluster: &mut Cluster) {
     step(cluster, MoveOutOp::Prepare);
     let (revision, index) = (cluster.view().move_out().unwrap().revision, cluster.index);
     step(cluster, MoveOutOp::Stop { revision, index, confirmed: Confirmed::default() });
-    assert!(cluster.view().is_passive());
+    assert!(!cluster.view().allows(Action::Serve).unwrap());
     cluster.step(cluster.leader);
 }
 

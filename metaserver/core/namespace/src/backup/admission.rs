@@ -55,19 +55,6 @@ impl Admission {
             (Self::Undecided | Self::Closed, next) => Ok(next),
         }
     }
-
-    /// Checks whether the cluster serves clients.
-    ///
-    /// # Errors
-    /// Retriable while it is closed.
-    pub(crate) fn check(self) -> Result<(), FsError> {
-        if self != Self::Closed {
-            return Ok(());
-        }
-        let message = "This cluster is new and not open yet: its store may contain a backup of \
-                       its namespace. See condition Ready of the MetadataCluster; retry";
-        Err(FsError::new(ErrorKind::Retriable, message))
-    }
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use self::admission::Admission;
-use crate::error::{ErrorKind, FsError, RowsError};
+use crate::error::RowsError;
 use crate::keys;
 pub use crate::keys::is_backed_up;
 use crate::rows::{Rows, read_row};
@@ -137,51 +137,4 @@ pub fn read_upload_progress<R: Rows + ?Sized>(rows: &R) -> Result<UploadProgress
 /// Each call of a client needs that state. This saves the read where no restore is configured.
 pub(crate) fn may_restore(settings: &Settings, admission: Admission) -> bool {
     admission == Admission::Restoring || settings.backup_mode() == Some(BackupMode::Recovery)
-}
-
-/// Checks whether clients may write.
-///
-/// # Errors
-/// Io with [`READ_ONLY`]; Retriable in a new cluster that is closed.
-pub(crate) fn check_writable(
-    settings: &Settings,
-    admission: Admission,
-    restore: Option<&RestoreState>,
-) -> Result<(), FsError> {
-    admission.check()?;
-    match mode(settings, admission, restore) {
-        BackupMode::Recovery => Err(FsError::new(ErrorKind::Io, READ_ONLY)),
-        BackupMode::Disabled | BackupMode::AsyncUpload => Ok(()),
-    }
-}
-
-/// Checks whether clients may read.
-///
-/// # Errors
-/// Retriable until the restore is complete; Io if it failed.
-pub(crate) fn check_readable(
-    settings: &Settings,
-    admission: Admission,
-    restore: Option<&RestoreState>,
-) -> Result<(), FsError> {
-    admission.check()?;
-    if mode(settings, admission, restore) != BackupMode::Recovery {
-        return Ok(());
-    }
-    let (kind, message) = match restore.map(|restore| &restore.phase) {
-        Some(RestorePhase::Finished) => return Ok(()),
-        None => (
-            ErrorKind::Retriable,
-            "The namespace is empty: its restore from the backup has not started; retry".to_owned(),
-        ),
-        Some(RestorePhase::Loading) => (
-            ErrorKind::Retriable,
-            "The namespace is being restored from the backup and is not complete; retry".to_owned(),
-        ),
-        Some(RestorePhase::Failed { reason }) => (
-            ErrorKind::Io,
-            format!("The restore of the namespace failed, so it cannot be read: {reason}"),
-        ),
-    };
-    Err(FsError::new(kind, message))
 }

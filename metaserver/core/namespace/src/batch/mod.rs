@@ -20,7 +20,7 @@ use crate::backup;
 use crate::blocks::{BlockChanges, FileBlock};
 use crate::caller::{CallId, Caller};
 use crate::command::{Command, Mutation, Op};
-use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::error::{Failure, FsError, RowsError};
 use crate::events::Event;
 use crate::features::{EMPTY_TRASH, RESERVED_PATHS};
 use crate::inode::{Dentry, Inode};
@@ -30,6 +30,7 @@ use crate::permission;
 use crate::permission::hidden_names::conceal_quota;
 use crate::permission::principal::check_name;
 use crate::reply::Reply;
+use crate::restrictions::Action;
 use crate::rows::changes::RowChange;
 use crate::rows::{Changes, Rows};
 use crate::settings::{BackupMode, Settings};
@@ -196,12 +197,12 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::Client(caller, mutation) => self.apply_mutation(caller, mutation),
             Op::SetSettings(settings) => self.set_settings(settings),
             Op::Reap { max_inodes } => {
-                self.housekeeping_beside_hdfs(|batch| batch.reap(*max_inodes))
+                self.if_allowed(Action::CleanUp, |batch| batch.reap(*max_inodes))
             }
             Op::ExpireLeases { max_files } => {
-                self.housekeeping(|batch| batch.expire_leases(*max_files))
+                self.if_allowed(Action::Maintain, |batch| batch.expire_leases(*max_files))
             }
-            Op::Import(chunk) => self.unless_read_only(|batch| batch.import(chunk)),
+            Op::Import(chunk) => self.if_allowed(Action::Import, |batch| batch.import(chunk)),
             Op::AtMostOnce(call, caller, mutation) => self.at_most_once(*call, caller, mutation),
             Op::ForceRole { name, role } => self.force_role(name, *role),
             Op::ClearForcedRoles => self.clear_forced_roles(),
@@ -219,11 +220,15 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
                 Ok(Reply::Done)
             }
             Op::Admit(admission) => self.admit(*admission),
-            Op::CreateBlockPool(pool) => self.housekeeping(|batch| batch.create_block_pool(pool)),
+            Op::CreateBlockPool(pool) => {
+                self.if_allowed(Action::Maintain, |batch| batch.create_block_pool(pool))
+            }
             Op::Blocks(op) => self.manage_blocks(op),
             Op::RaiseFormat(format) => self.raise_format(*format),
-            Op::Survey(step) => self.housekeeping_beside_hdfs(|batch| batch.survey(step)),
-            Op::RecordAccess { inode } => self.housekeeping(|batch| batch.record_access(*inode)),
+            Op::Survey(step) => self.if_allowed(Action::CleanUp, |batch| batch.survey(step)),
+            Op::RecordAccess { inode } => {
+                self.if_allowed(Action::Maintain, |batch| batch.record_access(*inode))
+            }
             Op::Tokens(op) => self.change_tokens(op),
             Op::RecordTime { jumped_from_ms } => {
                 if let Some(from_ms) = *jumped_from_ms {
@@ -233,10 +238,12 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
                 }
                 Ok(Reply::Done)
             }
-            Op::ExpireKept => self.housekeeping(Self::expire_kept),
-            Op::CloseKept { files } => self.housekeeping(|batch| batch.close_kept(files)),
+            Op::ExpireKept => self.if_allowed(Action::Maintain, Self::expire_kept),
+            Op::CloseKept { files } => {
+                self.if_allowed(Action::Maintain, |batch| batch.close_kept(files))
+            }
             Op::MergeSnapshots { max_rows } => {
-                self.housekeeping_beside_hdfs(|batch| batch.merge_snapshots(*max_rows))
+                self.if_allowed(Action::CleanUp, |batch| batch.merge_snapshots(*max_rows))
             }
             Op::MoveIn(op) => self.change_move(op),
             Op::Follow(edits) => self.follow(edits),
@@ -294,55 +301,6 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         Ok(changes)
     }
 
-    /// Runs an operation that is no client's. It fails in a read-only namespace, which must stay
-    /// equal to its backup.
-    fn unless_read_only(
-        &mut self,
-        operation: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
-    ) -> Result<Reply, Failure> {
-        if let Some(settings) = self.settings.clone() {
-            self.check_writable(&settings)?;
-        }
-        operation(self)
-    }
-
-    /// Runs a step of the leader's housekeeping. It fails while the cluster follows an HDFS, and
-    /// after it has stopped for the way back.
-    pub(crate) fn housekeeping(
-        &mut self,
-        step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
-    ) -> Result<Reply, Failure> {
-        self.check_not_following()?;
-        self.check_not_stopped()?;
-        self.housekeeping_beside_hdfs(step)
-    }
-
-    /// Runs a step that changes nothing that HDFS knows, so it may run while the cluster follows.
-    ///
-    /// It fails during an import: the rows must not change until their checksum is compared.
-    pub(crate) fn housekeeping_beside_hdfs(
-        &mut self,
-        step: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
-    ) -> Result<Reply, Failure> {
-        if !self.in_format_1 {
-            self.check_no_import()?;
-        }
-        self.unless_read_only(step)
-    }
-
-    fn check_no_import(&self) -> Result<(), FsError> {
-        if self.state.import.is_none() {
-            return Ok(());
-        }
-        let message = "The namespace cannot change until its import ends; retry";
-        Err(FsError::new(ErrorKind::Retriable, message))
-    }
-
-    fn check_writable(&mut self, settings: &Settings) -> Result<(), Failure> {
-        let restore = self.relevant_restore_state(settings)?;
-        Ok(backup::check_writable(settings, self.state.admission, restore.as_ref())?)
-    }
-
     pub(crate) fn apply_mutation(
         &mut self,
         caller: &Caller,
@@ -351,11 +309,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         let Some(settings) = self.settings.clone() else {
             return Err(not_formed().into());
         };
-        self.check_not_following()?;
-        self.check_not_stopped()?;
-        self.check_no_import()?;
-        self.check_writable(&settings)?;
-        self.check_safe_mode(mutation)?;
+        self.check_writable(mutation)?;
         if !self.in_format_1 {
             check_name(&caller.user)?;
             mutation.check()?;
@@ -439,7 +393,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             batch.record_retention(former.as_deref())?;
             Ok(Reply::Done)
         };
-        match self.housekeeping(record) {
+        match self.if_allowed(Action::Maintain, record) {
             // The rows must stay those of the backup or the export. The settings apply anyway.
             Err(Failure::Fs(_)) => Ok(Reply::Done),
             other => other,

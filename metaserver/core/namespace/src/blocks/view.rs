@@ -15,6 +15,7 @@ use crate::inode::Inode;
 use crate::keys;
 use crate::move_out::MoveOutPhase;
 use crate::reply::FileEnd;
+use crate::restrictions::Action;
 use crate::rows::{Rows, read_block, read_row};
 use crate::settings::DatanodeSettings;
 use crate::snapshots::FileRef;
@@ -64,7 +65,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
     pub fn unneeded_objects(&self, era: u64, objects: Vec<Block>) -> Result<Vec<Block>, RowsError> {
         let (eras, mut unneeded) = (self.eras()?, Vec::new());
         // An incomplete namespace lacks blocks that were not removed.
-        let is_complete = !self.is_importing() && self.check_readable().is_ok();
+        let is_complete = self.allows(Action::Assess)?;
         for object in objects.into_iter().filter(|_| is_complete) {
             let block = self.block_by_id(object.id)?.map(|stored| stored.block);
             unneeded.extend((!eras.needs(era, &object, block.as_ref())).then_some(object));
@@ -119,14 +120,6 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// If the row cannot be read.
     pub fn datanode_settings(&self) -> Result<DatanodeSettings, RowsError> {
         Ok(read_row(self.rows, keys::DATANODES_KEY)?.unwrap_or_default())
-    }
-
-    /// Whether an administrator has turned safe mode on.
-    ///
-    /// # Errors
-    /// If the row cannot be read.
-    pub fn is_in_safe_mode(&self) -> Result<bool, RowsError> {
-        Ok(self.rows.get(keys::SAFE_MODE_KEY)?.is_some())
     }
 
     /// Finds a block. `None`: no file has it.

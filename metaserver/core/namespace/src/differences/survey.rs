@@ -12,6 +12,7 @@ use crate::features::DIFFERENCES;
 use crate::inode::Inode;
 use crate::keys::{self, table};
 use crate::path::resolve::{Committed, Tree};
+use crate::restrictions::Action;
 use crate::rows::Rows;
 use crate::view::View;
 
@@ -28,7 +29,7 @@ pub(crate) fn position(tree: &mut impl Tree) -> Result<Option<u64>, RowsError> {
 /// # Errors
 /// If rows cannot be read.
 pub fn pending<R: Rows + ?Sized>(view: &View<'_, R>) -> Result<Option<u64>, RowsError> {
-    if !view.format().has(DIFFERENCES) || view.settings().is_none() || view.is_frozen()? {
+    if !view.format().has(DIFFERENCES) || !view.allows(Action::CleanUp)? {
         return Ok(None);
     }
     position(&mut Committed(view.rows()))

@@ -8,13 +8,14 @@ use bytes::Bytes;
 use crate::batch::Batch;
 use crate::blocks::BlockPool;
 use crate::blocks::block_ids::Counters;
-use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::error::{ErrorKind, Failure, RowsError};
 use crate::inode::MAX_NUMBER;
 use crate::keys;
 use crate::move_in::{MAX_NAME_NODES, MoveIn, MoveOp, Phase, Seal};
 use crate::ops::fail;
 use crate::permission::principal::check_name;
 use crate::reply::Reply;
+use crate::restrictions::Action;
 use crate::rows::Rows;
 
 /// The longest host name, with a port.
@@ -39,7 +40,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Reads the record, if it may change.
     fn move_in(&mut self) -> Result<MoveIn, Failure> {
-        self.housekeeping_beside_hdfs(|_| Ok(Reply::Done))?;
+        self.check_allowed(Action::CleanUp)?;
         let key = keys::MOVE_IN_KEY;
         match self.overlay.raw(key)? {
             Some(value) => Ok(keys::decode(key, &value)?),
@@ -88,15 +89,6 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         };
         record.forget_seals();
         self.set_move_in(&record)
-    }
-
-    /// Refuses what only HDFS may do as long as this cluster follows it.
-    pub(crate) fn check_not_following(&self) -> Result<(), FsError> {
-        if !self.state.is_following {
-            return Ok(());
-        }
-        let message = "This cluster follows an HDFS. Until it takes over, only HDFS changes files";
-        Err(FsError::new(ErrorKind::Standby, message))
     }
 
     fn record_seal(

@@ -10,6 +10,7 @@ use crate::move_out::{Confirmed, Loss, MoveOut, MoveOutOp, MoveOutPhase as Phase
 use crate::ops::fail;
 use crate::path::resolve::Tree;
 use crate::reply::Reply;
+use crate::restrictions::Action;
 use crate::rows::Rows;
 use crate::undelete::kept_trees;
 
@@ -39,7 +40,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                  move-in unseal` for each sealed NameNode, and start it",
             );
         }
-        self.housekeeping_beside_hdfs(|_| Ok(Reply::Done))?;
+        self.check_allowed(Action::CleanUp)?;
         let (record, phase) = (self.move_out()?, self.state.move_out);
         let next = match (op, phase) {
             (MoveOutOp::Cancel { never_handed_over: true }, Phase::StoppedCopy)
@@ -148,14 +149,6 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             };
         }
         Ok(())
-    }
-
-    /// Refuses what would make an image outdated.
-    pub(crate) fn check_not_stopped(&self) -> Result<(), FsError> {
-        if !self.state.move_out.is_stopped() {
-            return Ok(());
-        }
-        Err(FsError::new(ErrorKind::Standby, "This cluster has stopped for the way back to HDFS"))
     }
 
     /// Refuses inline content of this length while the cluster prepares.

@@ -15,12 +15,6 @@ impl<R: Rows + ?Sized> View<'_, R> {
         self.state.move_out
     }
 
-    /// Whether even the leader is a standby to clients and DataNodes: the cluster follows an HDFS,
-    /// or has stopped for the way back.
-    pub fn is_passive(&self) -> bool {
-        self.is_following() || self.state.move_out.is_stopped()
-    }
-
     /// The record of the way back.
     ///
     /// # Errors

@@ -14,6 +14,7 @@ use crate::permission::access::Access;
 use crate::permission::{self, Checks, check_access};
 use crate::quota::usage::{Delta, signed, verify_quota, verify_total};
 use crate::reply::Reply;
+use crate::restrictions::Restriction;
 use crate::rows::Rows;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -101,7 +102,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let atime = self.overlay.inode(id)?.map(|inode| inode.atime);
         if let (Some(atime), Some(settings)) = (atime, self.settings())
             && settings.is_access_time_due(atime, now)
-            && !self.is_in_safe_mode()?
+            && !self.restrictions()?.contains(Restriction::SafeMode)
         {
             self.overlay.edit(id)?.atime = now;
             self.emit_for(id, |path, _, _| Event::Times { path, mtime: None, atime: Some(now) })?;

@@ -16,7 +16,6 @@ pub(crate) mod reap;
 mod rename;
 mod reserved;
 mod roles;
-mod safe_mode;
 mod truncate;
 
 use std::sync::Arc;

@@ -14,6 +14,7 @@ use crate::inode::{Dentry, Inode, ROOT};
 use crate::keys;
 use crate::path;
 use crate::permission::{Checks, PathChain, check_access};
+use crate::restrictions::{Action, Restriction};
 use crate::rows::{Rows, read_entries, read_row};
 use crate::snapshots::DOT_SNAPSHOT;
 
@@ -293,5 +294,5 @@ pub(crate) fn resolve_path<'p>(
 
 /// The error while the namespace has no settings yet.
 pub(crate) fn not_formed() -> FsError {
-    FsError::new(ErrorKind::Retriable, "The cluster is not formed yet: it has no settings")
+    Restriction::NotFormed.error(Action::Write)
 }

@@ -4,6 +4,7 @@ use crate::error::RowsError;
 use crate::inode::ROOT;
 use crate::keys;
 use crate::path::MAX_PATH_DEPTH;
+use crate::restrictions::Action;
 use crate::rows::{Rows, read_row};
 use crate::snapshots::FileRef;
 use crate::tiers::storage_policy::StoragePolicy;
@@ -49,7 +50,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         limit: usize,
     ) -> Result<(Vec<(String, StoragePolicy)>, u64), RowsError> {
         let (mut count, mut ids, mut trees) = (self.tier_totals()?.trees, Vec::new(), Vec::new());
-        if count > 0 && self.check_readable().is_ok() && !self.is_importing() {
+        if count > 0 && self.allows(Action::Assess)? {
             let prefix = Section::Trees.prefix();
             self.scan_while(&prefix, &prefix, |key, _| {
                 ids.extend(keys::trailing_id(key));

@@ -111,7 +111,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     }
 
     /// Reads the state of the restore if it can affect clients; see [`backup::may_restore`].
-    fn relevant_restore_state(
+    pub(crate) fn relevant_restore_state(
         &self,
         settings: &Settings,
     ) -> Result<Option<RestoreState>, RowsError> {
@@ -129,16 +129,6 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         let Some(settings) = &*self.settings else { return Ok(TablestoreMode::Disabled) };
         let restore = self.relevant_restore_state(settings)?;
         Ok(backup::mode(settings, self.state.admission, restore.as_ref()))
-    }
-
-    /// Checks whether clients may read.
-    ///
-    /// # Errors
-    /// Retriable while the namespace is being restored.
-    pub fn check_readable(&self) -> Result<(), Failure> {
-        let Some(settings) = &*self.settings else { return Err(not_formed().into()) };
-        let restore = self.relevant_restore_state(settings)?;
-        Ok(backup::check_readable(settings, self.state.admission, restore.as_ref())?)
     }
 
     /// Whether a new cluster serves clients yet.
@@ -196,26 +186,6 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// If the row cannot be read.
     pub fn move_in(&self) -> Result<Option<MoveIn>, RowsError> {
         crate::rows::read_row(self.rows, keys::MOVE_IN_KEY)
-    }
-
-    /// Whether this cluster must not change the namespace: during an import, during and after a
-    /// restore, in safe mode, and while it [is passive](Self::is_passive).
-    ///
-    /// # Errors
-    /// If rows cannot be read.
-    pub fn is_read_only(&self) -> Result<bool, RowsError> {
-        Ok(self.is_passive() || self.is_frozen()?)
-    }
-
-    /// Like [`Self::is_read_only`], but false if the cluster is only passive. The leader then
-    /// still does the work that edits leave behind, such as the removal of deleted trees.
-    ///
-    /// # Errors
-    /// If rows cannot be read.
-    pub fn is_frozen(&self) -> Result<bool, RowsError> {
-        Ok(self.is_importing()
-            || self.tablestore_mode()? == TablestoreMode::Recovery
-            || self.is_in_safe_mode()?)
     }
 
     /// Whether the leader must propose [`crate::Op::ExpireLeases`]: a lease is older than the hard

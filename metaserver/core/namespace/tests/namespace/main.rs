@@ -23,6 +23,7 @@ mod move_out;
 mod policies;
 mod random;
 mod restore;
+mod restrictions;
 mod rules;
 mod snapshots;
 mod space;

@@ -6,7 +6,7 @@ use metafs_namespace::move_out::{Confirmed, Loss, MoveOutOp, MoveOutPhase, Tally
 use metafs_namespace::settings::{Hours, UndeleteSettings};
 use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::undelete::Undelete;
-use metafs_namespace::{ErrorKind, Format, FsError, Mutation, Op, Reply, Settings};
+use metafs_namespace::{Action, ErrorKind, Format, FsError, Mutation, Op, Reply, Settings};
 
 use crate::blocks::{append, commit_recovery, complete_inline, create, start_recovery, write};
 use crate::fs::*;
@@ -54,7 +54,7 @@ fn assert_outdated(fs: &mut Fs, op: MoveOutOp) {
 
 #[track_caller]
 fn assert_stopped(fs: &mut Fs) {
-    assert!(fs.view().is_passive() && !fs.view().is_following());
+    assert!(!fs.view().allows(Action::Serve).unwrap() && !fs.view().is_following());
     for op in [
         Op::Client(fs.hdfs(), mkdirs("/new")),
         Op::ExpireLeases { max_files: 9 },

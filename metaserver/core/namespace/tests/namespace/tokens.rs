@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::token_keys::{KeySet, MAX_KEYS, Rotation};
 use metafs_namespace::tokens::{self, StoredToken, TokenOp};
-use metafs_namespace::{Batch, Command, ErrorKind, Format, Op, Reply};
+use metafs_namespace::{Action, Batch, Command, ErrorKind, Format, Op, Reply};
 use proptest::prelude::*;
 
 use crate::fs::{Fs, mkdirs};
@@ -84,7 +84,7 @@ fn a_read_only_namespace_issues_tokens() {
     let mut safe = Fs::of_format_4();
     safe.apply(Op::Blocks(BlockOp::SetSafeMode(true))).unwrap();
     for mut fs in [loaded(&safe), safe] {
-        assert!(fs.view().is_read_only().unwrap());
+        assert!(!fs.view().allows(Action::Write).unwrap());
         fs.apply_all([set_keys(0, 1), issue(1, "ann", i64::MAX), cancel(1)].into_iter());
     }
 }

@@ -23,11 +23,10 @@ use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembers
 use metafs_consensus::{FatalReason, Observers, OnProgress, Pace, StateMachine, Verdict, Volume};
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::events::log::Recorder;
-use metafs_namespace::inode::ROOT;
 use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::state::State;
-use metafs_namespace::{Batch, Rows, RowsError, Settings};
+use metafs_namespace::{Batch, Restrictions, Rows, RowsError, Settings};
 use openraft::EntryPayload;
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::checkpoint::Checkpoint;
@@ -84,10 +83,9 @@ struct Summary {
     applied: Option<LogId>,
     settings: Option<Arc<Settings>>,
     observers: Option<Observers>,
-    awaits_import: bool,
+    passive: Restrictions,
     /// See [`metafs_namespace::state::State::state_id_base`].
     state_id_base: u64,
-    is_following: bool,
     move_out: MoveOutPhase,
     /// See [`Store::frontend_settings`].
     frontend_settings: Option<Arc<Settings>>,
@@ -97,7 +95,6 @@ impl Summary {
     fn update(&mut self, current: &Current) {
         self.applied = current.meta.last_log_id;
         self.state_id_base = current.counters.state_id_base;
-        self.is_following = current.counters.is_following;
         let former = std::mem::replace(&mut self.move_out, current.counters.move_out);
         if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr)
             || former != self.move_out
@@ -109,10 +106,7 @@ impl Summary {
                 _ => all,
             });
         }
-        // Each import and each restore raises the next inode id.
-        self.awaits_import = current.counters.next_inode == ROOT + 1
-            && !current.counters.is_following
-            && self.settings.as_ref().is_some_and(|settings| settings.move_in);
+        self.passive = Restrictions::passive(&current.counters, self.settings.as_deref());
     }
 }
 
@@ -201,19 +195,14 @@ impl Store {
         state_id_base.saturating_add(applied.map_or(0, |id| id.index))
     }
 
-    /// See [`metafs_namespace::View::is_following`].
-    pub fn is_following(&self) -> bool {
-        self.summary.read().is_following
+    /// See [`Restrictions::passive`].
+    pub fn passive(&self) -> Restrictions {
+        self.summary.read().passive
     }
 
     /// See [`metafs_namespace::View::move_out_phase`].
     pub fn move_out_phase(&self) -> MoveOutPhase {
         self.summary.read().move_out
-    }
-
-    /// Whether the namespace is still empty, in a cluster with [`Settings::move_in`].
-    pub fn awaits_import(&self) -> bool {
-        self.summary.read().awaits_import
     }
 
     /// The state id of log index 0.

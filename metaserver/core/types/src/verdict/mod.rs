@@ -12,7 +12,7 @@ mod schedules;
 mod servers;
 mod storage;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use serde::Serialize;
 

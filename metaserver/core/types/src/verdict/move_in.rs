@@ -1,7 +1,7 @@
 //! The problems of a move from HDFS.
 
 use super::{Facts, Found, Reason};
-use crate::{MoveInStatus, MovePhase};
+use crate::{MoveInStatus, MovePhase, Restriction};
 
 fn status<'a>(facts: &Facts<'a>) -> Option<&'a MoveInStatus> {
     facts.best()?.vitals.as_ref()?.move_in.as_ref()
@@ -9,11 +9,11 @@ fn status<'a>(facts: &Facts<'a>) -> Option<&'a MoveInStatus> {
 
 /// Whether HDFS still serves the clients, and looks after the blocks.
 pub(super) fn is_following(facts: &Facts<'_>) -> bool {
-    status(facts).is_some_and(|status| status.phase == MovePhase::Following)
+    facts.best().is_some_and(|best| best.restrictions().contains(Restriction::Following))
 }
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
-    if facts.best().and_then(|own| own.vitals.as_ref()).is_some_and(|own| own.awaits_import) {
+    if facts.best().is_some_and(|best| best.restrictions().contains(Restriction::AwaitingImport)) {
         found.add(Reason::Following, "The cluster waits for `metactl move-in import`.");
     }
     let Some(status) = status(facts) else { return };

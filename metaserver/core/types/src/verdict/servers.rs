@@ -1,7 +1,7 @@
 //! The problems of single servers.
 
 use super::{Facts, Found, Reason, is_below};
-use crate::{SecurityReason, Status, Vitals};
+use crate::{Restriction, SecurityReason, Status, Vitals};
 
 /// Log entries that a member may lack. Under load, each follower lacks some.
 const MAX_LAG: u64 = 10_000;
@@ -14,7 +14,7 @@ const RESTART_BYTES: u64 = 192 << 20;
 
 pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
     let Some(best) = facts.best() else { return };
-    if best.vitals.as_ref().is_some_and(|vitals| vitals.safe_mode) {
+    if best.restrictions().contains(Restriction::SafeMode) {
         found.add(Reason::SafeMode, "Safe mode rejects all changes.");
     }
     for name in best.members.values().map(|known| &known.member.name) {

@@ -14,7 +14,7 @@ fn merge(target: &mut Value, changes: &Value) {
 }
 
 /// The leader "a" or the follower "b" of a healthy cluster that is close to all limits.
-fn server(index: usize, changes: &Value) -> Status {
+pub fn server(index: usize, changes: &Value) -> Status {
     let own = ["a", "b"].map(|name| json!({"name": name, "raft": "", "admin": "", "web": ""}));
     let role = [Role::Active, Role::Standby][index];
     let mut status = json!({

@@ -4,7 +4,8 @@ use std::time::Instant;
 
 use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo};
 use metafs_frontend::replicas::BlockAccess;
-use metafs_frontend::{SafeMode, Space, storage_policy};
+use metafs_frontend::{SafeMode, Space, safe_mode, storage_policy};
+use metafs_namespace::Restriction;
 use metafs_namespace::blocks::INLINE_POOL;
 use metafs_namespace::storage_policy::StoragePolicy;
 
@@ -78,12 +79,13 @@ pub(super) async fn ha_state(call: &mut Call<'_>, _request: &[u8]) -> CallResult
 }
 
 /// Enters or leaves safe mode, which holds for all servers. Returns whether it is on.
+///
+/// Leaving does not cancel a backup drain, on which a deletion may rely. The answer is then "on".
 pub(super) async fn set_safe_mode(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let request: SetSafeModeRequestProto = decode(request)?;
     if request.checked.unwrap_or(false) {
         call.read_active(|_, _| Ok(())).await?;
     }
-    let is_manual = || call.backend().peek(|view| Ok(view.is_in_safe_mode()?)) == Some(true);
     let action = match request.action() {
         SafeModeActionProto::SafemodeGet => None,
         SafeModeActionProto::SafemodeEnter => Some(SafeMode::Enter),
@@ -94,9 +96,12 @@ pub(super) async fn set_safe_mode(call: &mut Call<'_>, request: &[u8]) -> CallRe
         call.require_superuser()?;
         call.backend().set_safe_mode(action).await?;
     }
-    let is_behind =
-        action != Some(SafeMode::ForceExit) && call.backend().datanodes().is_namespace_behind();
-    encode(&SetSafeModeResponseProto { result: is_manual() || is_behind })
+    let mut causes = safe_mode::causes(call.backend());
+    if action == Some(SafeMode::ForceExit) {
+        // The block manager notices it only in its next step.
+        causes = causes.without(Restriction::BlocksFromFuture);
+    }
+    encode(&SetSafeModeResponseProto { result: !causes.is_empty() })
 }
 
 /// Does nothing: there are no host files, and the settings about DataNodes apply at once.

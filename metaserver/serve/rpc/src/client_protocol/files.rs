@@ -12,7 +12,7 @@ use metafs_namespace::command::{CreateOptions, IfExists, Mutation};
 use metafs_namespace::features::{APPEND_NEW_BLOCK, TIERS};
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::storage_policy::StoragePolicy;
-use metafs_namespace::{ErrorKind, FsError, Reply, path};
+use metafs_namespace::{Action, ErrorKind, FsError, Reply, path};
 
 use super::blocks::{self, opened_inode};
 use super::convert;
@@ -151,7 +151,7 @@ async fn check_last_block(
     if datanodes.is_in_store(&last) || last.tier.is_tiered() {
         let stays = last.backed_up().is_some() && (new_block || block.length == file.block_size);
         // The mutation has the right error for a cluster that is read-only.
-        if stays || call.backend().applied(|view| Ok(view.is_read_only()?))? {
+        if stays || !call.backend().applied(|view| Ok(view.allows(Action::Write)?))? {
             return Ok(());
         }
         Box::pin(metafs_frontend::block_store::await_replica(call.backend(), &last)).await?;

@@ -15,8 +15,7 @@ use crate::proto::hdfs::{
 /// Every server answers, because `dfsadmin` calls all. An empty response means "saved".
 pub(super) async fn save_namespace(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
-    let is_manual = call.backend().peek(|view| Ok(view.is_in_safe_mode()?)) == Some(true);
-    if is_manual || call.backend().datanodes().is_namespace_behind() {
+    if !safe_mode::causes(call.backend()).is_empty() {
         return Ok(Vec::new());
     }
     Err(RpcError::io("Safe mode should be turned ON in order to create namespace image."))

@@ -1,11 +1,13 @@
 //! The commands of administrators that have nothing to do here.
 
 use metafs_frontend::{Backend as _, Role};
-use metafs_namespace::Op;
+use metafs_namespace::block_backup::BlockBackupOp;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::{Format, Op};
 use metafs_rpc::proto::hdfs::{
     GetEcTopologyResultForPoliciesResponseProto, GetReconfigurationStatusResponseProto,
-    RestoreFailedStorageResponseProto,
+    RestoreFailedStorageResponseProto, SafeModeActionProto, SetSafeModeRequestProto,
+    SetSafeModeResponseProto,
 };
 
 use super::common::{Client, start};
@@ -39,6 +41,32 @@ fn they_succeed_for_superusers_and_write_nothing() {
             client.call("getECTopologyResultForPolicies", &policy.to_owned()).message();
         assert_eq!(result.response.is_supported, expected);
     }
+}
+
+#[test]
+fn safe_mode_is_on_until_a_drain_is_cancelled() {
+    use SafeModeActionProto::*;
+    let server = start();
+    server.backend.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
+    let drain = |drains| {
+        let op = BlockOp::Backup(BlockBackupOp::SetDraining(drains));
+        server.backend.apply(Op::Blocks(op)).unwrap();
+    };
+    let is_on_after = |action: SafeModeActionProto| {
+        let request = SetSafeModeRequestProto { action: action.into(), checked: None };
+        let answer = Client::new(&server, "hdfs").call("setSafeMode", &request);
+        answer.message::<SetSafeModeResponseProto>().result
+    };
+    drain(true);
+    for action in [SafemodeGet, SafemodeForceExit, SafemodeEnter, SafemodeLeave] {
+        assert!(is_on_after(action), "{action:?}");
+    }
+    let mut client = Client::new(&server, "hdfs");
+    client.call("saveNamespace", &()).message::<()>();
+    let (class, message) = client.call("rollEdits", &()).exception();
+    assert!(class == "SafeModeException" && message.contains("drain --cancel"), "{message}");
+    drain(false);
+    assert!(!is_on_after(SafemodeGet));
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use metafs_backup::{BlockObjects, StoreError, StoreErrorKind};
 use metafs_block_store::garbage::{Collector, Namespace};
+use metafs_namespace::Action;
 use metafs_namespace::blocks::Block;
 use parking_lot::MutexGuard;
 use tokio::time::sleep;
@@ -50,7 +51,7 @@ fn owned(member: &Member) -> Option<BlockObjects> {
     let blocks = member.server.backup().upload()?.blocks?;
     let eras = member.node.view(|view| view.eras()).ok()?.ok()?;
     let is_current = eras.backup == blocks.backup && eras.configured?.is_same(&blocks.place);
-    (is_current && member.standing().ok()?.may_destroy()).then_some(blocks)
+    (is_current && member.restrictions().ok()?.allows(Action::Destroy)).then_some(blocks)
 }
 
 async fn run(member: Member) {

@@ -2,9 +2,9 @@
 
 use std::time::Instant;
 
-use metafs_namespace::Op;
 use metafs_namespace::block_backup::BlockBackupOp;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::{Action, Op};
 
 use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 
@@ -15,8 +15,9 @@ impl Duty for Tiers {
     const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, Member { server, node }: &Member, _: Term) -> Step {
-        let (totals, is_frozen) = node.view(|view| (view.tier_totals(), view.is_frozen()))?;
-        if is_frozen? || totals?.queued == 0 {
+        let (totals, is_allowed) =
+            node.view(|view| (view.tier_totals(), view.allows(Action::CleanUp)))?;
+        if !is_allowed? || totals?.queued == 0 {
             return Ok(IDLE_PAUSE);
         }
         let start = Instant::now();

@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::ScheduleFailure;
-use metafs_namespace::settings::{BackupMode, SnapshotSchedule};
+use metafs_namespace::settings::SnapshotSchedule;
+use metafs_namespace::{Action, Restriction};
 
 use self::plan::Plan;
 use self::visit::{Progress, Visit};
@@ -64,9 +65,8 @@ impl Schedules {
             return Ok(());
         }
         // No snapshot is due during an import or a restore, or in a drill.
-        if member.standing()?.is_loading
-            || node.view(|view| view.tablestore_mode())?? == BackupMode::Recovery
-        {
+        let restrictions = member.restrictions()?;
+        if !restrictions.allows(Action::Assess) || restrictions.contains(Restriction::Restored) {
             self.0.clear();
             return Ok(());
         }

@@ -3,7 +3,7 @@
 use metafs_admin_api::ScheduleFailure;
 use metafs_consensus::ProposeError;
 use metafs_namespace::snapshots::SnapshotOp;
-use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation, Op, RowsError};
+use metafs_namespace::{Action, Caller, ErrorKind, Failure, FsError, Mutation, Op, RowsError};
 
 use super::plan::{Made, Plan};
 use crate::leader::runner::Member;
@@ -87,7 +87,7 @@ impl Visit<'_> {
     async fn create(&self) -> Result<(), Error> {
         let made = self.made()?;
         let Some(name) = self.plan.due(&made).filter(|_| self.is_declared()) else { return Ok(()) };
-        if self.member.standing()?.is_read_only {
+        if !self.member.restrictions()?.allows(Action::Write) {
             return Err(Error::new(ScheduleFailure::SafeMode, "the cluster is in safe mode"));
         }
         let (path, schedule) = (self.path(), self.plan.name);
@@ -118,7 +118,7 @@ impl Visit<'_> {
             let Some(Made { id, name, .. }) = self.plan.expired(&made, &jumps, restored_ms) else {
                 return Ok(Progress::Done);
             };
-            if !self.member.standing()?.may_destroy() || !self.is_declared() {
+            if !self.member.restrictions()?.allows(Action::Destroy) || !self.is_declared() {
                 return Ok(Progress::Done);
             }
             let expire =

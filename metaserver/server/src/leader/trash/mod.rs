@@ -10,6 +10,7 @@ mod round;
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::TrashStatus;
+use metafs_namespace::{Action, Restriction};
 
 use self::checkpoints::Schedule;
 use self::round::Trashes;
@@ -64,7 +65,9 @@ async fn step(member: &Member, progress: &mut Option<Progress>) -> Step {
         size: TrashStatus::default(),
     });
     progress.size.emptied = node.view(|view| view.empties_trash())??;
-    if member.standing()?.is_unsettled() {
+    let restrictions = member.restrictions()?;
+    // These end soon, so a round that is due waits for them.
+    if !restrictions.allows(Action::Assess) || restrictions.contains(Restriction::AwaitingReports) {
         return Ok(IDLE_PAUSE);
     }
     let trashes = Trashes::new(member, settings);

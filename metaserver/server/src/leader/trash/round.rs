@@ -8,7 +8,7 @@ use metafs_admin_api::TrashStatus;
 use metafs_namespace::command::RenameMode;
 use metafs_namespace::inode::Usage;
 use metafs_namespace::{
-    Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, RowsError, Settings,
+    Action, Caller, ErrorKind, Failure, FsError, Mutation, Op, Reply, RowsError, Settings,
 };
 
 use super::checkpoints::{self, Schedule};
@@ -34,7 +34,7 @@ impl<'a> Trashes<'a> {
 
     /// Whether the trash is to be emptied, and still by the settings with which the round began.
     pub fn may_change(&self) -> Result<bool, RowsError> {
-        if !self.member.standing()?.may_destroy() {
+        if !self.member.restrictions()?.allows(Action::Destroy) {
             return Ok(false);
         }
         self.member.node.view(|view| {

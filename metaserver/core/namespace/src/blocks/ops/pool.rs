@@ -12,6 +12,7 @@ use crate::ops::fail;
 use crate::path::resolve::not_formed;
 use crate::permission::check_superuser;
 use crate::reply::Reply;
+use crate::restrictions::Action;
 use crate::rows::Rows;
 
 /// More block ids and generation stamps than a cluster uses in a millisecond, on average.
@@ -26,9 +27,15 @@ const STATE_IDS_PER_MS: u64 = 1 << 20;
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn manage_blocks(&mut self, op: &BlockOp) -> Result<Reply, Failure> {
         match op {
-            BlockOp::StartRecovery(block) => self.housekeeping(|b| b.start_recovery(*block)),
-            BlockOp::CommitRecovery(block) => self.housekeeping(|b| b.commit_recovery(*block)),
-            BlockOp::GiveUp(block) => self.housekeeping(|b| b.give_up_block(*block)),
+            BlockOp::StartRecovery(block) => {
+                self.if_allowed(Action::Maintain, |b| b.start_recovery(*block))
+            }
+            BlockOp::CommitRecovery(block) => {
+                self.if_allowed(Action::Maintain, |b| b.commit_recovery(*block))
+            }
+            BlockOp::GiveUp(block) => {
+                self.if_allowed(Action::Maintain, |b| b.give_up_block(*block))
+            }
             BlockOp::SetSettings(settings) => {
                 settings.check()?;
                 let value = keys::encode(settings)?;
@@ -39,11 +46,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.overlay.set_raw(keys::SAFE_MODE_KEY, is_on.then_some(keys::PRESENT))?;
                 Ok(Reply::Done)
             }
-            BlockOp::Skip(count) => self.housekeeping(|batch| {
+            BlockOp::Skip(count) => self.if_allowed(Action::Maintain, |batch| {
                 batch.add_gap(|last| last.plus(*count).plus(MIN_GAP))?;
                 Ok(Reply::Done)
             }),
-            BlockOp::DeleteOrphans => self.housekeeping(|batch| {
+            BlockOp::DeleteOrphans => self.if_allowed(Action::Maintain, |batch| {
                 if let Some(pool) = batch.find_block_pool()? {
                     batch.set_block_pool(&BlockPool { gaps: Vec::new(), ..pool })?;
                 }
@@ -51,11 +58,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 Ok(Reply::Done)
             }),
             BlockOp::Backup(op @ BlockBackupOp::ApplyTiers) => {
-                self.housekeeping_beside_hdfs(|batch| batch.change_block_backup(op))
+                self.if_allowed(Action::CleanUp, |batch| batch.change_block_backup(op))
             }
-            BlockOp::Backup(op) => self.housekeeping(|batch| batch.change_block_backup(op)),
-            BlockOp::Jump => self.housekeeping(Self::jump),
-            BlockOp::SkipPast(reported) => self.housekeeping(|batch| {
+            BlockOp::Backup(op) => {
+                self.if_allowed(Action::Maintain, |batch| batch.change_block_backup(op))
+            }
+            BlockOp::Jump => self.if_allowed(Action::Maintain, Self::jump),
+            BlockOp::SkipPast(reported) => self.if_allowed(Action::Maintain, |batch| {
                 batch.skip_past(*reported, 0)?;
                 batch.edit_jumps(|jumps| jumps.iter_mut().for_each(|jump| jump.is_gap = true))?;
                 Ok(Reply::Done)

@@ -15,7 +15,8 @@ use metafs_namespace::backup::is_backed_up;
 use metafs_namespace::command::{CreateOptions, IfExists, ImportChunk, RenameMode};
 use metafs_namespace::inode::ROOT;
 use metafs_namespace::{
-    CallId, Caller, Command, MemoryRows, Mutation, Op, Reply, Rows, Settings, View, keys,
+    CallId, Caller, Command, MemoryRows, Mutation, Op, Reply, Restriction, Rows, Settings, View,
+    keys,
 };
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
@@ -285,7 +286,7 @@ fn a_cluster_for_a_move_awaits_an_import_only_while_it_is_empty() {
     ];
     for (index, (op, expected)) in (0..).zip(steps) {
         store.apply_all(&[entry(index, op)]).unwrap();
-        assert_eq!(store.awaits_import(), expected, "{index}");
+        assert_eq!(store.passive().contains(Restriction::AwaitingImport), expected, "{index}");
     }
 }
 

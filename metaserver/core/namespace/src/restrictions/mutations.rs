@@ -1,37 +1,24 @@
-//! Rejects mutations in safe mode, with the messages of HDFS, which scripts match.
+//! Rejects the mutations of clients. Safe mode has the messages of HDFS, which scripts match.
 
-use super::fail;
+use super::Action;
 use crate::acl::AclChange;
 use crate::batch::Batch;
 use crate::command::Mutation;
-use crate::error::{ErrorKind, Failure, RowsError};
-use crate::keys;
+use crate::error::Failure;
 use crate::rows::Rows;
 use crate::snapshots::SnapshotOp;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
-    pub(super) fn is_in_safe_mode(&mut self) -> Result<bool, RowsError> {
-        Ok(self.overlay.raw(keys::SAFE_MODE_KEY)?.is_some())
-    }
-
-    pub(crate) fn check_safe_mode(&mut self, mutation: &Mutation) -> Result<(), Failure> {
-        let is_manual = self.is_in_safe_mode()?;
-        if !is_manual && self.state.drain_started_ms.is_none() {
-            return Ok(());
+    pub(crate) fn check_writable(&mut self, mutation: &Mutation) -> Result<(), Failure> {
+        for cause in self.restrictions()?.rejecting(Action::Write).iter() {
+            if !cause.is_safe_mode() {
+                return Err(cause.error(Action::Write).into());
+            }
+            if let Some((action, path)) = rejected_action(mutation) {
+                return Err(cause.safe_mode_error(format_args!("Cannot {action}{path}")).into());
+            }
         }
-        let Some((action, path)) = rejected_action(mutation) else { return Ok(()) };
-        let cause = match is_manual {
-            true => {
-                "It was turned on manually. Use \"hdfs dfsadmin -safemode leave\" to turn safe \
-                 mode off."
-            }
-            false => {
-                "A drain of the backup has turned it on. Use \"metactl backup drain --cancel\" \
-                 to turn it off."
-            }
-        };
-        let message = format!("Cannot {action}{path}. Name node is in safe mode.\n{cause}");
-        fail(ErrorKind::SafeMode, message)
+        Ok(())
     }
 }
 
