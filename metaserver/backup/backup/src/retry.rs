@@ -5,8 +5,9 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
+use metafs_types::wall_clock::now_ms;
 use parking_lot::Mutex;
 
 use crate::store::{OperationError, StoreError, StoreErrorKind};
@@ -189,10 +190,4 @@ impl Retrier {
             tokio::time::sleep(LAST_PAUSE).await;
         }
     }
-}
-
-/// The current time in ms since the epoch, for statuses only.
-pub fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }

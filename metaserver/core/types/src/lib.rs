@@ -15,6 +15,7 @@ pub mod block_jobs;
 mod continuation;
 mod datanodes;
 mod integrity;
+pub mod markup;
 pub mod moment;
 mod move_in;
 mod network;
@@ -32,6 +33,7 @@ mod trash;
 mod undelete;
 pub mod verdict;
 mod vitals;
+pub mod wall_clock;
 pub mod writable;
 
 pub use backup::{

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use metafs_types::markup::escape;
+
 /// An element of a site file.
 pub enum Line {
     Property(String, String),
@@ -28,16 +30,4 @@ pub fn site(lines: &[Line]) -> String {
     }
     xml.push_str("</configuration>\n");
     xml
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn xml_values_are_escaped() {
-        assert_eq!(super::escape("a<b>&c"), "a&lt;b&gt;&amp;c");
-    }
 }

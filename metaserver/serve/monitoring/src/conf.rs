@@ -82,7 +82,6 @@ pub fn xml(all: &Properties, name: Option<&str>) -> Option<String> {
 }
 
 fn escape(text: &str) -> String {
-    let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     // XML has no way to write most of these.
-    text.replace(char::is_control, "\u{fffd}")
+    metafs_types::markup::escape(text).replace(char::is_control, "\u{fffd}")
 }

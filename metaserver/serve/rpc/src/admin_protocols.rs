@@ -6,9 +6,9 @@ use metafs_frontend::groups;
 use metafs_namespace::caller::UNKNOWN_GROUPS;
 use metafs_namespace::principal::check_name;
 use metafs_namespace::{ErrorKind, FsError};
+use metafs_types::wall_clock::now_ms;
 
 use crate::call::{Call, CallResult, decode, encode};
-use crate::clock::now_ms;
 use crate::method_table::method_table;
 use crate::proto::common::{GetGroupsForUserRequestProto, GetGroupsForUserResponseProto};
 use crate::proto::hdfs::GetReconfigurationStatusResponseProto;
@@ -54,7 +54,7 @@ method_table! {
 
 async fn start_reconfiguration(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
-    call.server.reconfigured_ms.store(now_ms(), Ordering::Relaxed);
+    call.server.reconfigured_ms.store(now_ms().cast_unsigned(), Ordering::Relaxed);
     Ok(Vec::new())
 }
 

@@ -1,7 +1,7 @@
 //! Converts between types of [`metafs_datanodes`] and Hadoop's messages, for several protocols.
 
 use std::net::IpAddr;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use metafs_datanodes::{
     AdminState, DatanodeInfo, Location, Registration, StorageKind, StorageReport,
@@ -10,6 +10,7 @@ pub(crate) use metafs_frontend::storage_type;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::{ErrorKind, Failure};
+use metafs_types::wall_clock::now_ms;
 
 use crate::call::{Call, CallResult, decode_nested};
 use crate::file_rights::{self, Subject};
@@ -123,7 +124,7 @@ pub(crate) fn datanode_info(datanode: DatanodeInfo) -> DatanodeInfoProto {
         AdminState::EnteringMaintenance => AdminStateProto::EnteringMaintenance,
         AdminState::InMaintenance => AdminStateProto::InMaintenance,
     };
-    let now = now_ms();
+    let now = now_ms().cast_unsigned();
     DatanodeInfoProto {
         capacity: sum(|storage| storage.capacity),
         dfs_used: sum(|storage| storage.used),
@@ -222,12 +223,6 @@ pub(crate) fn mark_damaged(call: &Call<'_>, located: &LocatedBlockProto) {
             tracing::warn!(%reporter, %block, datanode, "a replica is corrupt");
         }
     }
-}
-
-/// Returns the time in milliseconds since the epoch.
-pub(crate) fn now_ms() -> u64 {
-    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

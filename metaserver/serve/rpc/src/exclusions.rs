@@ -7,10 +7,10 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use metafs_types::wall_clock::now_ms;
 use parking_lot::Mutex;
 
 use crate::call::Call;
-use crate::datanodes::now_ms;
 use crate::proto::hdfs::DatanodeInfoProto;
 
 const MAX_ABANDONED: usize = 1024;
@@ -46,7 +46,8 @@ pub(crate) fn excluded(
         let Some((ip, since)) = known.address_of(&seen.id.datanode_uuid, now) else { return false };
         if call.server.limits.external_port.is_some() && seen.id.ip_addr == seen.id.host_name {
             // An external address outlasts its pod, so the age of the client's knowledge decides.
-            let age = Duration::from_millis(now_ms().saturating_sub(seen.last_update()));
+            let age =
+                Duration::from_millis(now_ms().cast_unsigned().saturating_sub(seen.last_update()));
             return !is_retry && seen.last_update() > 0 && age > since + Duration::from_secs(1);
         }
         seen.id.ip_addr.trim_matches(['[', ']']).parse().is_ok_and(|seen: IpAddr| seen != ip)

@@ -24,7 +24,6 @@ mod balancer;
 mod call;
 mod caller_context;
 mod client_protocol;
-mod clock;
 mod connection;
 mod context;
 mod data_transfer;

@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{Html, IntoResponse, Response};
 use metafs_frontend::Role;
 use metafs_frontend::security::Security;
+use metafs_types::markup::escape;
 use xxhash_rust::xxh3::xxh3_64;
 
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/files.rs"));
@@ -28,7 +29,7 @@ pub(crate) fn index(name: &str, role: Role, security: &Security) -> Response {
         (false, true) => "account",
         (false, false) => "",
     };
-    let name = name.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+    let name = escape(name);
     let page = String::from_utf8_lossy(find("index.html").unwrap_or_default());
     let page = page.replace("{sign-in}", sign_in);
     let page = page.replace("{role}", &role.to_string()).replace("{name}", &name);

@@ -9,6 +9,7 @@ use axum::routing::get;
 use http::{Request, Response, StatusCode};
 use hyper::body::Incoming;
 use metafs_frontend::Backend;
+use metafs_types::markup::escape;
 use tower::ServiceExt;
 
 use crate::body::Body;
@@ -48,8 +49,4 @@ async fn front_page(State(backend): State<Arc<dyn Backend>>) -> Html<String> {
          <a href=\"https://hadoop.apache.org/docs/stable/hadoop-project-dist/hadoop-hdfs/\
          WebHDFS.html\">WebHDFS REST API</a>.</p></body></html>\n"
     ))
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

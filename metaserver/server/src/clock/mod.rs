@@ -11,12 +11,13 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 use rustix::time::{ClockId, clock_gettime};
+
+pub use metafs_types::wall_clock::now_ms;
 
 /// The cluster time is set to a wall clock that is ahead by at most this, ms. No lease expires by
 /// such a step.
@@ -205,13 +206,6 @@ impl ClusterTime {
     fn time(&self, now: Reading) -> Option<i64> {
         self.anchor.map(|anchor| anchor.time(now))
     }
-}
-
-/// Returns the wall clock's time in milliseconds since the epoch.
-pub fn now_ms() -> i64 {
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .map_or(0, |since| i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
 
 /// The clock of a server.

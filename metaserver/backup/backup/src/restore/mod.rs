@@ -19,6 +19,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use metafs_format::Format;
 use metafs_types::RecoveryState;
+use metafs_types::wall_clock::now_ms;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -27,7 +28,7 @@ use crate::inspect::table_exists;
 use crate::meta::{Activity, Cluster, Meta, Owner};
 use crate::owner::{Availability, Claim, Ownership, OwnershipError, read_meta, wait_until_free};
 use crate::read::unreadable;
-use crate::retry::{Random, Retrier, now_ms};
+use crate::retry::{Random, Retrier};
 use crate::rights::Rights;
 use crate::status::{Moment, RestoreStatus};
 use crate::store::Store;

@@ -29,6 +29,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use metafs_types::UploadPhase;
+use metafs_types::wall_clock::now_ms;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -40,7 +41,7 @@ use crate::meta::{
 };
 use crate::owner::{Claim, Ownership, OwnershipError, foreign_table, read_meta};
 use crate::pack::{MAX_BLOB, RowTooLarge};
-use crate::retry::{Random, Retrier, now_ms};
+use crate::retry::{Random, Retrier};
 use crate::rights::{RestoredBackup, Rights};
 use crate::status::UploadStatus;
 use crate::store::{Store, StoreError, StoreErrorKind};

@@ -15,6 +15,7 @@ use std::io::{self, Write};
 use futures::TryStreamExt as _;
 use futures::future::BoxFuture;
 use metafs_namespace::export::{Header, Writer};
+use metafs_types::wall_clock::now_ms;
 use metafs_types::{Backup, RestoreWindow, moment};
 
 use crate::damage::{bases, metadata};
@@ -24,7 +25,7 @@ use crate::inspect::{summary, table_exists};
 use crate::meta::{BaseBackup, Chain, Gap, Meta};
 use crate::owner::read_meta;
 use crate::read::{self, parity};
-use crate::retry::{Retrier, now_ms};
+use crate::retry::Retrier;
 use crate::store::Store;
 use crate::timeline::{self, RestorePoint};
 

@@ -50,15 +50,7 @@ impl<'a> Fields<'a> {
 
     /// A number of one to nine bytes. The first one is the number, or its sign and length.
     pub fn vlong(&mut self) -> Result<i64, FieldError> {
-        let first = self.u8()?.cast_signed();
-        let (length, is_negative) = match first {
-            -112.. => return Ok(first.into()),
-            -120..=-113 => (-112 - first, false),
-            _ => (-120 - first, true),
-        };
-        let bytes = self.bytes(length.unsigned_abs().into())?;
-        let number = bytes.iter().fold(0, |number, byte| number << 8 | i64::from(*byte));
-        Ok(if is_negative { !number } else { number })
+        metafs_types::writable::number(&mut self.0).ok_or(FieldError::Short)
     }
 
     /// A number of elements, as a [`Self::vlong`].

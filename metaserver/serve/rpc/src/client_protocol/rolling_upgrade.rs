@@ -1,9 +1,9 @@
 //! `dfsadmin -rollingUpgrade`. It concerns only the DataNodes: see [`crate::upgrade_status`].
 
 use metafs_namespace::Mutation;
+use metafs_types::wall_clock::now_ms;
 
 use crate::call::{Call, CallResult, decode, encode};
-use crate::clock::now_ms;
 use crate::proto::hdfs::{
     RollingUpgradeActionProto as Action, RollingUpgradeInfoProto, RollingUpgradeRequestProto,
     RollingUpgradeResponseProto, RollingUpgradeStatusProto,
@@ -26,7 +26,7 @@ pub(super) async fn run(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let info = RollingUpgradeInfoProto {
         status: RollingUpgradeStatusProto { block_pool_id, finalized: Some(finalized) },
         start_time,
-        finalize_time: if finalized { now_ms().max(start_time) } else { 0 },
+        finalize_time: if finalized { now_ms().cast_unsigned().max(start_time) } else { 0 },
         // Scripts wait for this, which makes dfsadmin print "Proceed with rolling upgrade".
         created_rollback_images: !finalized,
     };
