@@ -1,11 +1,12 @@
 //! The settings under Hadoop's names, in the forms of its `ConfServlet`.
 //!
-//! Only what is listed here is shown, so a new setting cannot reveal a secret.
+//! A setting is shown only if its row names a key of HDFS, so a new one cannot reveal a secret.
 
 use std::collections::BTreeMap;
 
 use metafs_namespace::Settings;
-use serde_json::json;
+use metafs_namespace::settings::{ROWS, Syntax};
+use serde_json::{Value, json};
 
 use crate::facts::Addresses;
 
@@ -20,23 +21,20 @@ pub fn properties(settings: &Settings, addresses: &Addresses) -> Properties {
     let mut set = |name: &str, value: &dyn ToString| {
         all.insert(name.to_owned(), value.to_string());
     };
+    let values = json!(settings);
+    for row in ROWS.iter() {
+        let Some(hdfs) = row.hdfs.filter(|hdfs| hdfs.syntax != Syntax::Compound) else { continue };
+        match &values[row.name] {
+            Value::Null if row.zero_is_unset => set(hdfs.key, &0),
+            Value::Null => {}
+            Value::String(text) => set(hdfs.key, text),
+            value => set(hdfs.key, value),
+        }
+    }
     set("fs.defaultFS", &format!("hdfs://{service}"));
-    set("fs.trash.interval", &settings.trash_interval_minutes);
-    set("fs.trash.checkpoint.interval", &settings.trash_checkpoint_interval_minutes.unwrap_or(0));
     set("hadoop.security.authentication", &"simple");
-    set("dfs.replication", &settings.default_replication);
-    set("dfs.blocksize", &settings.default_block_size);
-    set("dfs.permissions.enabled", &settings.permissions_enabled);
-    set("dfs.permissions.superusergroup", &settings.supergroup);
     set("dfs.namenode.acls.enabled", &true);
     set("dfs.namenode.xattrs.enabled", &true);
-    set("dfs.namenode.accesstime.precision", &settings.access_time_precision_ms.unwrap_or(0));
-    set("dfs.namenode.lease-hard-limit-sec", &settings.lease_hard_limit_seconds);
-    set("dfs.namenode.fs-limits.max-directory-items", &settings.max_directory_items);
-    set("dfs.namenode.fs-limits.max-xattrs-per-inode", &settings.max_xattrs_per_inode);
-    set("dfs.namenode.fs-limits.max-xattr-size", &settings.max_xattr_size);
-    set("dfs.namenode.fs-limits.min-block-size", &settings.min_block_size.unwrap_or(0));
-    set("dfs.nameservices", service);
     set("dfs.nameservice.id", service);
     set("dfs.ha.namenode.id", own);
     let members = Vec::from_iter(addresses.web.keys().map(String::as_str));
