@@ -1,5 +1,6 @@
 //! The campaign `upgrade`: from the last release forward, back and forward again, and then to the
-//! newest format. Each server's change of version is one of the [`rounds`].
+//! newest format, unless that release has it already. Each server's change of version is one of the
+//! [`rounds`].
 
 mod large_files;
 mod rounds;
@@ -55,7 +56,6 @@ async fn run_on(
     length: Duration,
 ) -> anyhow::Result<String> {
     let old_format = cluster.wait_until_converged().await?.format_version;
-    ensure!(old_format < Format::NEWEST, "the old version has the newest format already");
     let dir = cluster.dir().context("no directory")?;
     let mut emulator = TablestoreEmulator::start(dir).await?;
     cluster.put_credentials(KEY_ID, KEY_SECRET)?;
@@ -76,7 +76,7 @@ async fn run_on(
             let crashes = random.random();
             let change = async |cluster: &mut Cluster| {
                 restart(cluster, index, programs, crashes).await?;
-                check_mixed_versions(cluster).await
+                check_mixed_versions(cluster, old_format).await
             };
             rounds.run(cluster, &format!("{rollout}, server {index}"), change).await?;
             formats::wait_for(cluster, old_format).await?;
@@ -84,7 +84,12 @@ async fn run_on(
     }
     check_restore(cluster, &mut emulator, old).await.context("a restore by the old version")?;
 
-    rounds.run(cluster, "the raise", async |cluster| raise(cluster, old).await).await?;
+    if old_format < Format::NEWEST {
+        rounds.run(cluster, "the raise", async |cluster| raise(cluster, old).await).await?;
+    } else {
+        let change = async |cluster: &mut Cluster| raise_to_same_format(cluster, old).await;
+        rounds.run(cluster, "a raise to the same format", change).await?;
+    }
     check_restore(cluster, &mut emulator, new).await.context("a restore after the raise")?;
     rounds.finish(cluster).await
 }
@@ -118,8 +123,9 @@ async fn write_by_changed_rules(cluster: &Cluster) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// If both versions run, each one leads and sends a snapshot to the other, and a raise is refused.
-async fn check_mixed_versions(cluster: &mut Cluster) -> anyhow::Result<()> {
+/// If both versions run, each one leads and sends a snapshot to the other. A raise is refused
+/// if the old version lacks the newest format.
+async fn check_mixed_versions(cluster: &mut Cluster, old_format: Format) -> anyhow::Result<()> {
     let find = |is_new: bool| {
         let mut servers = cluster.servers().iter();
         servers.position(|server| (*server.programs() == Programs::Current) == is_new)
@@ -129,7 +135,20 @@ async fn check_mixed_versions(cluster: &mut Cluster) -> anyhow::Result<()> {
     send_snapshot(cluster, new, old).await.context("a snapshot for the old version")?;
     make_leader(cluster, new).await?;
     write_by_changed_rules(cluster).await?;
-    formats::ensure_raise_is_refused(cluster, old).await
+    if old_format < Format::NEWEST {
+        formats::ensure_raise_is_refused(cluster, old).await?;
+    }
+    Ok(())
+}
+
+/// Such a raise changes nothing, so the old version can still open a volume, and lead.
+async fn raise_to_same_format(cluster: &mut Cluster, old: &Programs) -> anyhow::Result<()> {
+    formats::raise(cluster).await?;
+    let follower = cluster.follower().await?;
+    restart(cluster, follower, old, true).await?;
+    make_leader(cluster, follower).await?;
+    write_by_changed_rules(cluster).await?;
+    restart(cluster, follower, &Programs::Current, false).await
 }
 
 /// Raises the format once all members are there. Afterwards the old version must stay outside.
