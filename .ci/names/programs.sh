@@ -8,6 +8,7 @@ names_in_programs() {
     command_names "$program"
   done
   config_keys metaserver
+  config_keys 'metaserver worker'
   config_keys tablestore-emulator
 }
 
@@ -28,13 +29,14 @@ command_names() {
   done
 }
 
-# config_keys PROGRAM [KEY...]: prints the keys below a key. The error for an unknown key has them.
+# config_keys COMMAND [KEY...]: prints the keys below a key. The error for an unknown key has them.
 config_keys() {
-  local key probe='"?": 0' depth
+  local key probe='"?": 0' depth command
+  read -ra command <<<"$1"
   for ((depth = $#; depth > 1; depth--)); do probe="${!depth}: {$probe}"; done
   # The second unknown key stops the program where a map accepts the first.
   echo "{$probe, \"!\": 0}" >"$WORK/probe.yaml"
-  for key in $(timeout 10 "$BIN/$1" --config "$WORK/probe.yaml" 2>&1 |
+  for key in $(timeout 10 "$BIN/${command[0]}" "${command[@]:1}" --config "$WORK/probe.yaml" 2>&1 |
     grep -oP 'unknown field .\?., expected \K.*' | grep -oP '\x60\K\w+'); do
     echo "config $* $key"
     config_keys "$@" "$key"

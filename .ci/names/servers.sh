@@ -10,7 +10,8 @@ http() { curl --silent --noproxy '*' --max-time 20 "$@"; }
 metactl() { METACTL_CONFIG=$WORK/dev/server.yaml "$BIN/metactl" "$@"; }
 # address PORT_NAME: prints an address of the metadata server.
 address() { echo "127.0.0.1:$(grep -oP "\b$1: \K\d+" "$WORK/dev/server.yaml")"; }
-is_synced() { metactl status -o json | grep -q '"synced": true'; }
+is_synced() { metactl status -o json | jq -ne 'input.members[0].status.remote.upload.synced'; }
+has_metric() { metrics "$(address health)" | grep -q " $1 "; }
 
 await() {
   local deadline=$((SECONDS + 60))
@@ -45,6 +46,8 @@ stop_servers() {
 
 names_in_servers() {
   await is_synced
+  # It appears with the first verdict of the leader.
+  await has_metric metafs_health_problems
   await http "$OPERATOR"
   await http "$EMULATOR"
   # Some metrics appear with the first call.
@@ -61,6 +64,7 @@ names_in_servers() {
   for command in status members count checksum; do fields "$command" -o json; done
   metactl settings | sed -nE 's/^ *([a-zA-Z]+):.*/setting \1/p'
   fields datanodes list --json
+  fields move-out status -o json
 }
 
 # call_rpc: sends a call of Hadoop RPC without a method, and waits for the error.

@@ -2,6 +2,10 @@
 # Prints the names in the checkout: those of the resource and the chart, and those that a running
 # program shows only in special situations.
 
+# The operator reads or passes on these words of other programs. They only look like its reasons.
+FOREIGN_WORDS='True|False|Unknown|In|IgnoreExtraneous|PodScheduled|Error|Exiting|Image|Succeeded'
+FOREIGN_WORDS+='|FailedCreate|SuccessfulCreate|ReplicaFailure'
+
 names_in_sources() {
   # Kubernetes defines what is inside of affinities and selectors.
   resource_fields <crds/metadataclusters.yaml | grep -vE '(affinity|Selector|Constraints)\.'
@@ -15,10 +19,11 @@ names_in_sources() {
   # Conditions, their reasons, and events. The objects that the operator builds have none.
   rust_code operator crds/src/status* -not -path '*/build/*' |
     found reason '"\K([A-Z][a-z]+)+(?=")' |
-    grep -vE ' (True|False|Unknown|In|IgnoreExtraneous|PodScheduled)$|BackOff|Container|ErrImage'
+    grep -vE " ($FOREIGN_WORDS)$|BackOff|Container|ErrImage"
+  found problem '\n +(Critical|Warning|Notice) \K\w+(?=\s+")' <"$WORK/server.rs"
   found label '"\Kmetafs\.dev/[a-z-]+(?=")' <"$WORK/operator.rs"
   local metric='(\.register(_with_unit)?|counter: |histogram: )\(\s*"\K\w+'
-  metric+='|"\Kmetafs_\w+(?=",\s*("|help))'
+  metric+='|"\Kmetafs_\w+(?=",\s*("|help))|let name = "\Kmetafs_\w+'
   found 'metric-in-code operator' "$metric" <"$WORK/operator.rs"
   found 'metric-in-code server' "$metric" <"$WORK/server.rs"
   found webhdfs ' (Get|Put|Post|Delete) "\K[A-Z_]+' <"$WORK/server.rs"
@@ -26,7 +31,10 @@ names_in_sources() {
     found rpc '  "\K[a-z]\w+(?="(\s+audit "\w+")?\s+=>\s++(?!unsupported))'
 
   local module
-  for module in crds/src/*; do rust_code "$module" | public_items "$(basename "$module" .rs)"; done
+  for module in crds/src/*; do
+    # The crate does not export its CEL rules.
+    rust_code "$module" -not -name '*_rules.rs' | public_items "$(basename "$module" .rs)"
+  done
 }
 
 # found KIND PATTERN: prints the matches in the input. The pattern may span lines.
