@@ -7,7 +7,13 @@ use anyhow::{Context as _, ensure};
 
 /// Leaves out the text logs of RocksDB, which describe the machine.
 pub fn pack(directory: &Path, archive: &Path) -> anyhow::Result<()> {
-    tar(archive, directory, &["--create", "--exclude=LOG*", "--sort=name", "--numeric-owner", "."])
+    pack_entries(directory, &["."], archive)
+}
+
+/// Like [`pack`], for some entries of the directory.
+pub fn pack_entries(directory: &Path, entries: &[&str], archive: &Path) -> anyhow::Result<()> {
+    let options = ["--create", "--exclude=LOG*", "--sort=name", "--numeric-owner"];
+    tar(archive, directory, &[&options, entries].concat())
 }
 
 pub fn unpack(archive: &Path, directory: &Path) -> anyhow::Result<()> {

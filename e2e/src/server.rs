@@ -88,6 +88,7 @@ pub struct Server {
     frozen: bool,
     /// The command that starts the program.
     wrapper: Vec<OsString>,
+    works_in_own_dir: bool,
     admin: Client,
     // Dropped after the process, which uses it.
     disk: Option<Disk>,
@@ -130,7 +131,15 @@ impl Server {
         } else {
             None
         };
-        Ok(Self { config, process: None, frozen: false, wrapper: Vec::new(), admin, disk })
+        Ok(Self {
+            config,
+            process: None,
+            frozen: false,
+            wrapper: Vec::new(),
+            works_in_own_dir: false,
+            admin,
+            disk,
+        })
     }
 
     /// The server's name, which is its address as text.
@@ -239,6 +248,11 @@ impl Server {
         self.configure(&format!("advertise: '{address}'"))
     }
 
+    /// Makes [`Self::dir`] the working directory of the process, from the next start on.
+    pub fn work_in_own_dir(&mut self) {
+        self.works_in_own_dir = true;
+    }
+
     /// Merges YAML into the configuration file, for the next start. `null` removes a key.
     pub fn configure(&self, change: &str) -> anyhow::Result<()> {
         let mut config = serde_yaml::from_str(&std::fs::read_to_string(self.config_file())?)?;
@@ -260,7 +274,7 @@ impl Server {
             words.extend(["prlimit".into(), format!("--nofile={soft}:{hard}").into()]);
         }
         words.extend_from_slice(&self.wrapper);
-        let program = self.config.programs.find("metaserver")?;
+        let program = std::path::absolute(self.config.programs.find("metaserver")?)?;
         words.push(program.clone().into());
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
@@ -270,6 +284,9 @@ impl Server {
         }
         if let Some(certificates) = &self.config.trusted_certificates {
             command.env("SSL_CERT_FILE", certificates);
+        }
+        if self.works_in_own_dir {
+            command.current_dir(self.dir());
         }
         command.env("METAFS_TEST_CLOCK_OFFSET_FILE", self.clock_offset_file());
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).kill_on_drop(true);

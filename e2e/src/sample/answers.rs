@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
+use metafs_admin_api::{EventsFrom, EventsRequest};
 use metafs_rpc::proto::hdfs::{
     BlockProto, GetBlockLocationsRequestProto, GetBlockLocationsResponseProto,
 };
@@ -20,8 +21,27 @@ pub type Answers = BTreeMap<String, Value>;
 
 pub async fn ask(server: &Server) -> anyhow::Result<Answers> {
     let mut client = webhdfs::Client::of(server.webhdfs_address(), SUPERUSER);
+    let mut answers = walk(server, &ROOTS).await?;
+    for (path, answer) in answers.iter_mut().filter(|(_, answer)| is_file(answer)) {
+        if path.contains(BLOCKS) {
+            answer["blocks"] = blocks(server, path).await?;
+            answer["suspect"] = is_suspect(server, path).await?.into();
+        } else {
+            answer["content"] = client.open(path).await?.escape_ascii().to_string().into();
+        }
+    }
+    Ok(answers)
+}
+
+pub(super) fn is_file(answer: &Value) -> bool {
+    answer["FileStatus"]["type"] != "DIRECTORY"
+}
+
+/// Asks for the metadata of these trees, and of their snapshots.
+pub(super) async fn walk(server: &Server, roots: &[&str]) -> anyhow::Result<Answers> {
+    let mut client = webhdfs::Client::of(server.webhdfs_address(), SUPERUSER);
     let mut answers = Answers::new();
-    let mut paths = ROOTS.map(String::from).to_vec();
+    let mut paths = Vec::from_iter(roots.iter().copied().map(String::from));
     while let Some(path) = paths.pop() {
         let mut answer = serde_json::Map::new();
         for op in ["GETFILESTATUS", "GETACLSTATUS", "GETXATTRS&encoding=hex", "GETCONTENTSUMMARY"] {
@@ -29,23 +49,31 @@ pub async fn ask(server: &Server) -> anyhow::Result<Answers> {
             let body = response.with_context(|| format!("{op} of {path}"))?.body;
             answer.append(&mut serde_json::from_slice(&body)?);
         }
-        let mut answer = Value::Object(answer);
+        let (answer, dir) = (Value::Object(answer), path.trim_end_matches('/'));
         if answer["FileStatus"]["snapshotEnabled"] == true {
-            let snapshots = client.list(&format!("{path}/.snapshot")).await?;
-            paths.extend(snapshots.iter().map(|entry| format!("{path}/.snapshot/{}", entry.name)));
+            let snapshots = client.list(&format!("{dir}/.snapshot")).await?;
+            paths.extend(snapshots.iter().map(|entry| format!("{dir}/.snapshot/{}", entry.name)));
         }
-        if answer["FileStatus"]["type"] == "DIRECTORY" {
+        if !is_file(&answer) {
             let entries = client.list(&path).await?;
-            paths.extend(entries.iter().map(|entry| format!("{path}/{}", entry.name)));
-        } else if path.contains(BLOCKS) {
-            answer["blocks"] = blocks(server, &path).await?;
-            answer["suspect"] = is_suspect(server, &path).await?.into();
-        } else {
-            answer["content"] = client.open(&path).await?.escape_ascii().to_string().into();
+            paths.extend(entries.iter().map(|entry| format!("{dir}/{}", entry.name)));
         }
         answers.insert(path, answer);
     }
     Ok(answers)
+}
+
+/// The whole event log.
+pub async fn events(server: &Server) -> anyhow::Result<Value> {
+    let (mut from, mut all) = (EventsFrom::Oldest, Vec::new());
+    loop {
+        let page = server.admin().events(&EventsRequest { from, path: "/".into() }).await?;
+        all.extend(page.events);
+        if page.last.0 >= page.newest.0 {
+            return Ok(json!(all));
+        }
+        from = EventsFrom::After(page.last);
+    }
 }
 
 /// Whether `fsck` says that a block of the file was cut back.
@@ -55,7 +83,7 @@ async fn is_suspect(server: &Server, path: &str) -> anyhow::Result<bool> {
     Ok(connection.call(request.as_bytes()).await?.text().contains("SUSPECT"))
 }
 
-async fn blocks(server: &Server, path: &str) -> anyhow::Result<Value> {
+pub(super) async fn blocks(server: &Server, path: &str) -> anyhow::Result<Value> {
     let request = GetBlockLocationsRequestProto { src: path.into(), offset: 0, length: 1 << 40 };
     let mut client = sessions::Client::new(&[server.rpc_address()]);
     let GetBlockLocationsResponseProto { locations } =
@@ -95,7 +123,11 @@ pub async fn report_replicas(server: &Server, answers: &Answers) -> anyhow::Resu
 /// Checks that a server has exactly these paths, and gives these answers about them.
 pub async fn ensure_given_by(server: &Server, expected: &Answers) -> anyhow::Result<()> {
     report_replicas(server, expected).await?;
-    let found = ask(server).await?;
+    ensure_same(expected, &ask(server).await?)
+}
+
+/// Like [`ensure_kept`], but no path may have appeared.
+pub fn ensure_same(expected: &Answers, found: &Answers) -> anyhow::Result<()> {
     if let Some(path) = found.keys().find(|path| !expected.contains_key(*path)) {
         anyhow::bail!("{path} has appeared");
     }
@@ -108,6 +140,13 @@ pub fn ensure_kept(name: &str, before: &Value, now: &Value) -> anyhow::Result<()
         return fields
             .iter()
             .try_for_each(|(key, value)| ensure_kept(&format!("{name} {key}"), value, &now[key]));
+    }
+    if let (Value::Array(before), Value::Array(now)) = (before, now)
+        && before.len() == now.len()
+    {
+        let mut pairs = before.iter().zip(now).enumerate();
+        return pairs
+            .try_for_each(|(at, (before, now))| ensure_kept(&format!("{name} {at}"), before, now));
     }
     ensure!(before == now, "{name} was {before}, and is now {now}");
     Ok(())

@@ -2,12 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
+use bytes::Bytes;
+use metafs_admin_api::Format;
+use metafs_namespace::export::Importer;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::answers::Answers;
+use super::stages::{Record, Stage};
 use super::stored_tokens::StoredTokens;
 
 /// The prefix of the backup's table.
@@ -30,11 +34,12 @@ pub struct Summary {
 #[derive(Debug)]
 pub struct Sample {
     pub dir: PathBuf,
+    pub format: Format,
 }
 
 impl Sample {
     pub fn of(samples: &Path, format: u32) -> Self {
-        Self { dir: samples.join(format!("format-{format}")) }
+        Self { dir: samples.join(format!("format-{format}")), format: Format(format) }
     }
 
     /// The data directory of the only server, after `kill -9`.
@@ -44,6 +49,12 @@ impl Sample {
 
     pub fn export(&self) -> PathBuf {
         self.dir.join("export.bin")
+    }
+
+    pub fn exported_rows(&self) -> anyhow::Result<Vec<(Bytes, Bytes)>> {
+        let mut importer = Importer::new(self.format, usize::MAX);
+        importer.push(&std::fs::read(self.export())?)?;
+        Ok(importer.finish()?.rows)
     }
 
     /// The data directory of the Tablestore emulator.
@@ -79,14 +90,50 @@ impl Sample {
             self.dir.join("summary.json"),
             serde_json::to_string_pretty(summary)? + "\n",
         )?;
-        let lines: Vec<_> = answers
-            .iter()
-            .map(|(path, answer)| format!("  {}: {answer}", Value::from(path.as_str())))
-            .collect();
-        Ok(std::fs::write(
-            self.dir.join("answers.json"),
-            format!("{{\n{}\n}}\n", lines.join(",\n")),
-        )?)
+        self.write_lines("answers.json", &json!(answers))
+    }
+
+    /// The event log of the volume. From format 5 on.
+    pub fn events(&self) -> anyhow::Result<Value> {
+        self.read("events.json")
+    }
+
+    pub(super) fn record_events(&self, events: &Value) -> anyhow::Result<()> {
+        self.write_lines("events.json", events)
+    }
+
+    /// A volume with the delegation tokens of a NameNode. From format 5 on.
+    pub fn with_hdfs_tokens(&self) -> Self {
+        Self { dir: self.dir.join("hdfs-tokens"), ..*self }
+    }
+
+    pub(super) fn stage(&self, stage: Stage) -> Self {
+        Self { dir: self.dir.join(stage.directory()), ..*self }
+    }
+
+    pub fn record_of(&self, stage: Stage) -> anyhow::Result<Record> {
+        let files = self.stage(stage);
+        Ok(Record { states: files.read("states.json")?, paths: files.answers()? })
+    }
+
+    pub(super) fn record_stage(&self, stage: Stage, record: &Record) -> anyhow::Result<()> {
+        let files = self.stage(stage);
+        files.write_lines("states.json", &json!(record.states))?;
+        files.write_lines("answers.json", &json!(record.paths))
+    }
+
+    /// Writes JSON with one line for each field or element.
+    fn write_lines(&self, name: &str, value: &Value) -> anyhow::Result<()> {
+        let (open, lines, close): (_, Vec<_>, _) = match value {
+            Value::Object(all) => (
+                '{',
+                all.iter().map(|(key, it)| format!("\n  {}: {it}", json!(key))).collect(),
+                '}',
+            ),
+            Value::Array(all) => ('[', all.iter().map(|it| format!("\n  {it}")).collect(), ']'),
+            _ => bail!("{value} is neither an object nor a list"),
+        };
+        Ok(std::fs::write(self.dir.join(name), format!("{open}{}\n{close}\n", lines.join(",")))?)
     }
 
     fn read<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<T> {

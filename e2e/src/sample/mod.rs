@@ -2,10 +2,12 @@
 //!
 //! [`write`] fills a server with the [`content`], and stores the [`Sample`] with the server's
 //! [`answers`]. The tests open it with the current programs, and ask the same questions.
+//! Tiering and the moves have clusters of their own, in [`stages`].
 
 pub mod answers;
 pub mod content;
 mod files;
+pub mod stages;
 mod stored_tokens;
 mod writer;
 

@@ -1,10 +1,11 @@
 //! The delegation tokens in the volume of a sample. Its server authenticates only for them.
 
-use anyhow::ensure;
+use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::cluster::TIMEOUT;
+use super::stages;
+use crate::cluster::{Cluster, TIMEOUT};
 use crate::security::{Options, Security};
 use crate::server::Server;
 use crate::tokens;
@@ -36,6 +37,25 @@ impl StoredTokens {
         Ok(Self { cluster_key, renewed, cancelled })
     }
 
+    /// Lets an empty cluster take over from a NameNode that has issued them, and stops it.
+    pub(super) async fn inherit(cluster: &mut Cluster) -> anyhow::Result<Self> {
+        cluster.server_mut(0).terminate(TIMEOUT).await?;
+        let _security = start_with_kerberos(cluster.server_mut(0)).await?;
+        let hdfs = stages::hdfs_sample("tokens");
+        cluster.metactl_ok(["move-in", "import", &hdfs, "--image", "11"]).await?;
+        cluster.metactl_ok(["move-in", "follow", &hdfs, "--once"]).await?;
+        let server = cluster.server_mut(0);
+        stages::take_over(server).await?;
+        server.terminate(TIMEOUT).await?;
+        let all = std::fs::read_to_string(format!("{hdfs}/tokens.tsv"))?;
+        let token = |name| {
+            let line = all.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('\t'));
+            line.map(String::from).context("no such token")
+        };
+        let cluster_key = std::fs::read_to_string(server.dir().join("key"))?;
+        Ok(Self { cluster_key, renewed: token("early")?, cancelled: token("early-cancelled")? })
+    }
+
     /// Starts a server that has the volume, and checks that it knows the tokens.
     pub async fn ensure_known_by(&self, server: &mut Server) -> anyhow::Result<()> {
         std::fs::write(server.dir().join("key"), &self.cluster_key)?;
@@ -50,7 +70,9 @@ impl StoredTokens {
 }
 
 async fn start_with_kerberos(server: &mut Server) -> anyhow::Result<Security> {
-    let more = json!({"tls": null, "tokens": {
+    // The user of the tests may cancel the tokens of the NameNode, as their owner.
+    let rules = ["RULE:[1:$1@$0](ann@EXAMPLE.COM)s/.*/alice/", "RULE:[1:$1]", "RULE:[2:$1]"];
+    let more = json!({"tls": null, "kerberos": {"authToLocal": rules}, "tokens": {
         "maxLifetimeSeconds": CENTURY_SECONDS,
         "renewIntervalSeconds": CENTURY_SECONDS,
         "keyIntervalSeconds": CENTURY_SECONDS,

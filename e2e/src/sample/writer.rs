@@ -1,6 +1,7 @@
 //! Writes a sample with the programs of a release.
 //!
-//! The admin API differs between releases, so all its calls go through the release's `metactl`.
+//! The admin API differs between releases, so calls for the formats before 5 go through the
+//! release's `metactl`.
 
 use std::path::Path;
 
@@ -8,10 +9,10 @@ use anyhow::{Context as _, bail, ensure};
 use metafs_namespace::settings::Hours;
 use serde_json::{Value, json};
 
-use super::answers;
 use super::content::{self, FLUSHED, LOGGED};
 use super::files::{Sample, Summary, TABLE_PREFIX};
 use super::stored_tokens::StoredTokens;
+use super::{answers, stages};
 use crate::binaries::Programs;
 use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::tablestore::{INSTANCE, KEY_ID, KEY_SECRET, TablestoreEmulator, write_files};
@@ -61,14 +62,22 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
     }
     wait_for_backup(cluster).await?;
 
+    if format >= 5 {
+        cluster.metactl_ok(["datanodes", "rack", "/rack-8", "127.0.0.8"]).await?;
+    }
+
     // A server flushes its rows when it stops.
     cluster.server_mut(0).terminate(TIMEOUT).await?;
-    ensure!(has_flushed(cluster)?, "the server has not flushed {FLUSHED}");
+    ensure!(flushes(cluster)? > 0, "the server has not flushed {FLUSHED}");
     if format >= 4 {
         sample.record_tokens(&StoredTokens::issue(cluster.server_mut(0)).await?)?;
     }
     cluster.server_mut(0).start()?;
     cluster.wait_until_ready().await?;
+    if format >= 4 {
+        wait_for_verification(cluster).await?;
+    }
+    let flushed = flushes(cluster)?;
     set(cluster, &json!({"trashIntervalMinutes": 90})).await?;
     let datanode_settings = set_datanode_settings(cluster, format).await?;
     replies.push(fill_root(cluster, LOGGED, format).await?);
@@ -78,7 +87,7 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
 
     export_during_a_deletion(cluster, &sample.export()).await?;
     cluster.server_mut(0).kill().await?;
-    ensure!(!has_flushed(cluster)?, "the server has flushed {LOGGED}");
+    ensure!(flushes(cluster)? == flushed, "the server has flushed {LOGGED}");
     archive::pack(&cluster.server(0).data_dir(), &sample.volume())?;
 
     cluster.server_mut(0).start()?;
@@ -89,10 +98,26 @@ async fn fill(cluster: &mut Cluster, sample: &Sample, format: u32) -> anyhow::Re
     answers::report_replicas(server, &answers::ask(server).await?).await?;
     let summary = Summary { namespace, backed_up, settings, datanode_settings, replies };
     sample.record(&summary, &answers::ask(server).await?)?;
+    if format >= 5 {
+        sample.record_events(&answers::events(server).await?)?;
+    }
     if format >= 4 {
         write_objects(cluster, sample).await?;
     }
+    if format >= 5 {
+        let programs = cluster.server(0).programs();
+        write_hdfs_tokens(programs.clone(), &sample.with_hdfs_tokens()).await?;
+        stages::write(programs, sample).await?;
+    }
     Ok(())
+}
+
+async fn write_hdfs_tokens(programs: Programs, files: &Sample) -> anyhow::Result<()> {
+    let mut cluster =
+        Cluster::formed(Options { programs, servers: 1, ..Options::default() }).await?;
+    std::fs::create_dir(&files.dir)?;
+    files.record_tokens(&StoredTokens::inherit(&mut cluster).await?)?;
+    archive::pack(&cluster.server(0).data_dir(), &files.volume())
 }
 
 async fn fill_root(cluster: &Cluster, root: &str, format: u32) -> anyhow::Result<Value> {
@@ -164,11 +189,19 @@ async fn export_during_a_deletion(cluster: &Cluster, file: &Path) -> anyhow::Res
     bail!("the leader has reaped each deleted tree before the end of the export")
 }
 
-/// Whether the last process of the server has flushed rows, according to the text log of RocksDB.
-fn has_flushed(cluster: &Cluster) -> anyhow::Result<bool> {
+/// A restarted server verifies its rows, for which it flushes them. Later writes stay in its log.
+pub(super) async fn wait_for_verification(cluster: &Cluster) -> anyhow::Result<()> {
+    eventually("the verification after the start", TIMEOUT, async || {
+        Ok(status(cluster).await?["integrity"]["lastVerification"].as_object().map(drop))
+    })
+    .await
+}
+
+/// How often the last process of the server has flushed rows, according to the text log of RocksDB.
+fn flushes(cluster: &Cluster) -> anyhow::Result<usize> {
     let files = volume::files(&cluster.server(0).data_dir().join("state"))?;
     let (_, log) = files.iter().find(|(path, _)| path.ends_with("LOG")).context("no file LOG")?;
-    Ok(String::from_utf8_lossy(log).contains("flush_started"))
+    Ok(String::from_utf8_lossy(log).matches("flush_started").count())
 }
 
 async fn status(cluster: &Cluster) -> anyhow::Result<Value> {

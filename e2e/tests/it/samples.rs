@@ -9,6 +9,7 @@ use metafs_e2e::cluster::{
 };
 use metafs_e2e::sample::answers::{self, Answers, ensure_kept};
 use metafs_e2e::sample::content::{self, HOLDER, ROOTS};
+use metafs_e2e::sample::stages::{self, Medium, Stage, questions};
 use metafs_e2e::sample::{Sample, TABLE_PREFIX};
 use metafs_e2e::tablestore::{
     KEY_ID, KEY_SECRET, TablestoreEmulator, form_with_backup, restore_of,
@@ -16,7 +17,6 @@ use metafs_e2e::tablestore::{
 use metafs_e2e::wait::eventually;
 use metafs_e2e::{archive, formats, sessions};
 use metafs_namespace::Settings;
-use metafs_namespace::export::Importer;
 use metafs_namespace::keys::JUMPS_KEY;
 use metafs_namespace::settings::{
     BackupMode, BackupSettings, DirectoryLocation, Location, OnRecovered, TablestoreMode,
@@ -52,11 +52,32 @@ macro_rules! samples {
 
 samples!(format_1 = 1, format_2 = 2, format_3 = 3, format_4 = 4, format_5 = 5);
 
+/// The first format whose sample has events and stages.
+const WITH_STAGES: Format = Format::V5;
+
+macro_rules! stages {
+    ($($name:ident = $stage:ident),*) => {
+        $(mod $name {
+            #[tokio::test]
+            async fn volumes_export_and_backup_give_the_answers_of_the_release() {
+                super::check_stage(super::Stage::$stage).await;
+            }
+        })*
+    };
+}
+
+stages!(
+    tiered = Tiered,
+    restored = Restored,
+    following = Following,
+    taken_over = TakenOver,
+    stopped = Stopped,
+    handed_over = HandedOver
+);
+
 #[test]
 fn the_sample_of_format_4_has_jumps_and_blocks_that_were_cut_back() {
-    let mut importer = Importer::new(Format::V4, usize::MAX);
-    importer.push(&std::fs::read(sample(4).export()).unwrap()).unwrap();
-    assert!(importer.finish().unwrap().rows.iter().any(|(key, _)| *key == JUMPS_KEY));
+    assert!(sample(4).exported_rows().unwrap().iter().any(|(key, _)| *key == JUMPS_KEY));
     let answers = sample(4).answers().unwrap();
     assert_eq!(answers.values().filter(|answer| answer["suspect"] == true).count(), ROOTS.len());
 }
@@ -64,17 +85,37 @@ fn the_sample_of_format_4_has_jumps_and_blocks_that_were_cut_back() {
 #[tokio::test]
 #[ignore = "needs a KDC"]
 async fn the_volume_of_format_4_keeps_its_tokens_and_their_keys() {
+    check_tokens(sample(4)).await;
+}
+
+#[tokio::test]
+#[ignore = "needs a KDC"]
+async fn the_volumes_of_format_5_keep_their_own_tokens_and_those_of_hdfs() {
+    check_tokens(sample(5)).await;
+    check_tokens(sample(5).with_hdfs_tokens()).await;
+}
+
+async fn check_tokens(sample: Sample) {
     with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 2, async |cluster| {
-        archive::unpack(&sample(4).volume(), &cluster.server(0).data_dir())?;
-        sample(4).tokens()?.ensure_known_by(cluster.server_mut(0)).await
+        archive::unpack(&sample.volume(), &cluster.server(0).data_dir())?;
+        sample.tokens()?.ensure_known_by(cluster.server_mut(0)).await
     })
     .await;
 }
 
 #[tokio::test]
 async fn the_objects_of_format_4_are_restored_with_their_kept_trees() {
+    check_objects(sample(4)).await;
+}
+
+#[tokio::test]
+async fn the_objects_of_format_5_are_restored_with_their_kept_trees() {
+    check_objects(sample(5)).await;
+}
+
+async fn check_objects(sample: Sample) {
     let dir = tempfile::tempdir().unwrap();
-    archive::unpack(&sample(4).objects(), dir.path()).unwrap();
+    archive::unpack(&sample.objects(), dir.path()).unwrap();
     let location =
         Location::Directory(DirectoryLocation { path: dir.path().display().to_string() });
     let backup = Some(BackupSettings {
@@ -87,7 +128,7 @@ async fn the_objects_of_format_4_are_restored_with_their_kept_trees() {
     with_unformed_cluster(Options { settings, ..options }, TIMEOUT * 4, async |cluster| {
         cluster.form(&[0]).await?;
         cluster.wait_for_restore(RecoveryState::Finished, TIMEOUT * 2).await?;
-        answers::ensure_given_by(cluster.server(0), &sample(4).answers()?).await?;
+        answers::ensure_given_by(cluster.server(0), &sample.answers()?).await?;
         for root in ROOTS {
             let search =
                 DeletionSearch { path: Some(format!("{root}/kept/file")), ..Default::default() };
@@ -190,6 +231,37 @@ async fn check_backup(format: u32) {
     }
 }
 
+async fn check_stage(stage: Stage) {
+    for sample in (WITH_STAGES.0..=Format::NEWEST.0).map(sample) {
+        let checks = Medium::ALL.map(async |medium| {
+            with_stopped_cluster(one_server(sample.format), TIMEOUT * 6, async |cluster| {
+                let result = compare_stage(cluster, &sample, stage, medium).await;
+                result.with_context(|| format!("format {}, {medium:?}", sample.format))
+            })
+            .await;
+        });
+        futures::future::join_all(checks).await;
+    }
+}
+
+async fn compare_stage(
+    cluster: &mut Cluster,
+    sample: &Sample,
+    stage: Stage,
+    medium: Medium,
+) -> anyhow::Result<()> {
+    let record = sample.record_of(stage)?;
+    stages::open(cluster, sample, stage, medium).await?;
+    ensure_kept(
+        "state",
+        &record.states[&medium],
+        &questions::state(cluster, stage, medium).await?,
+    )?;
+    formats::raise(cluster).await?;
+    answers::ensure_same(&record.paths, &questions::paths(cluster, stage).await?)?;
+    verify(cluster).await
+}
+
 async fn start(cluster: &mut Cluster) -> anyhow::Result<()> {
     cluster.server_mut(0).start()?;
     cluster.server_mut(0).wait_for_admin_api(TIMEOUT).await?;
@@ -216,13 +288,16 @@ async fn compare(cluster: &Cluster, namespace: &Value, answers: &Answers) -> any
     ensure_kept("namespace", namespace, &json!(cluster.wait_until_converged().await?.namespace))
 }
 
-/// Also compares what only a volume has: settings and cached replies.
+/// Also compares what only a volume has: settings, events and cached replies.
 async fn compare_volume(cluster: &Cluster, sample: &Sample) -> anyhow::Result<()> {
     let (server, summary) = (cluster.server(0), sample.summary()?);
     compare(cluster, &summary.namespace, &sample.answers()?).await?;
     ensure_kept("settings", &summary.settings, &json!(server.admin().settings().await?))?;
     if let Some(settings) = &summary.datanode_settings {
         ensure_kept("DataNodes", settings, &json!(server.admin().datanodes().await?.settings))?;
+    }
+    if sample.format >= WITH_STAGES {
+        ensure_kept("events", &sample.events()?, &answers::events(server).await?)?;
     }
     for (root, replies) in ROOTS.into_iter().zip(&summary.replies) {
         ensure_kept("replies", replies, &content::call_at_most_once(server, root).await?)?;

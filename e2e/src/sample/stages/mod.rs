@@ -1,0 +1,108 @@
+//! The stages of a sample, from format 5 on: states that one cluster cannot have at the same time.
+//!
+//! `tiering` and `moves` bring clusters into each [`Stage`], and store it in each [`Medium`].
+//! The programs of the release then open all of these, and answer the [`questions`]. Their answers
+//! are the [`Record`], with which the tests compare those of the current programs.
+
+mod media;
+mod moves;
+pub mod questions;
+mod tiering;
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use serde_json::Value;
+
+pub use self::media::{Medium, open};
+pub(super) use self::moves::{hdfs_sample, take_over};
+use super::Sample;
+use super::answers::{Answers, ensure_kept, ensure_same};
+use crate::binaries::Programs;
+use crate::cluster::{Cluster, Options};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stage {
+    /// All blocks have objects, and the COLD ones are evicted. A rolling upgrade is in progress.
+    Tiered,
+    /// Restored from that backup after a jump of the clock, then drained and put into safe mode.
+    Restored,
+    /// The cluster has applied the edits of a NameNode, which is sealed.
+    Following,
+    TakenOver,
+    /// The move in is finalized, and the cluster has stopped for the way back.
+    Stopped,
+    HandedOver,
+}
+
+impl Stage {
+    const ALL: [Self; 6] = [
+        Self::Tiered,
+        Self::Restored,
+        Self::Following,
+        Self::TakenOver,
+        Self::Stopped,
+        Self::HandedOver,
+    ];
+
+    pub(super) fn directory(self) -> &'static str {
+        match self {
+            Self::Tiered => "tiered",
+            Self::Restored => "restored",
+            Self::Following => "following",
+            Self::TakenOver => "taken-over",
+            Self::Stopped => "stopped",
+            Self::HandedOver => "handed-over",
+        }
+    }
+
+    fn has_block_backup(self) -> bool {
+        matches!(self, Self::Tiered | Self::Restored)
+    }
+}
+
+/// What the programs of the release answered about a stage.
+#[derive(Debug)]
+pub struct Record {
+    /// See [`questions::state`].
+    pub states: BTreeMap<Medium, Value>,
+    /// See [`questions::paths`]. All media give the same.
+    pub paths: Answers,
+}
+
+pub(super) async fn write(programs: &Programs, sample: &Sample) -> anyhow::Result<()> {
+    let options = &Options { programs: programs.clone(), servers: 1, ..Options::default() };
+    on_new_server(options, async |it| tiering::write_tiered(it, sample).await).await?;
+    on_new_server(options, async |it| tiering::write_restored(it, sample).await).await?;
+    on_new_server(options, async |it| moves::write(it, sample).await).await?;
+    for stage in Stage::ALL {
+        record(options, sample, stage).await?;
+    }
+    Ok(())
+}
+
+async fn record(options: &Options, sample: &Sample, stage: Stage) -> anyhow::Result<()> {
+    let (mut states, mut first) = (BTreeMap::new(), None);
+    for medium in Medium::ALL {
+        let ask = async |cluster: &mut Cluster| {
+            open(cluster, sample, stage, medium).await?;
+            states.insert(medium, questions::state(cluster, stage, medium).await?);
+            let paths = questions::paths(cluster, stage).await?;
+            ensure_same(first.get_or_insert(paths.clone()), &paths)
+        };
+        on_new_server(options, ask).await.with_context(|| format!("{stage:?}, {medium:?}"))?;
+    }
+    for (medium, state) in &states {
+        let name = format!("{stage:?}: the namespace of {medium:?}");
+        ensure_kept(&name, &state["namespace"], &states[&Medium::Flushed]["namespace"])?;
+    }
+    sample.record_stage(stage, &Record { states, paths: first.unwrap_or_default() })
+}
+
+async fn on_new_server(
+    options: &Options,
+    work: impl AsyncFnOnce(&mut Cluster) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let mut cluster = Cluster::stopped(options.clone()).await?;
+    work(&mut cluster).await.inspect_err(|_| cluster.show_logs())
+}

@@ -1,0 +1,81 @@
+//! Writes the stages of a move from HDFS and back, with the stored edits of a real NameNode.
+
+use anyhow::ensure;
+use metafs_admin_api::{SealRequest, TakeOverRequest};
+use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::keys::{self, table};
+use serde_json::json;
+
+use super::{Stage, media};
+use crate::cluster::{Cluster, TIMEOUT};
+use crate::sample::Sample;
+use crate::server::Server;
+use crate::simulated_datanode::{Reporter, encode_report};
+use crate::wait::eventually;
+
+/// The directory of a NameNode. Like the default of `--samples`, it is relative to the checkout.
+pub fn hdfs_sample(name: &str) -> String {
+    format!("e2e/samples/hdfs/{name}")
+}
+
+pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Result<()> {
+    let settings = json!({"moveIn": true, "backup": media::backup(Stage::Following)});
+    media::form(cluster, sample, settings).await?;
+    cluster.wait_until_ready().await?;
+    cluster.wait_for_backup(TIMEOUT).await?;
+    let hdfs = hdfs_sample("whole");
+    cluster.metactl_ok(["move-in", "import", &hdfs, "--image", "0"]).await?;
+    cluster.metactl_ok(["move-in", "follow", &hdfs, "--once"]).await?;
+    seal(cluster.server(0)).await?;
+    media::store(cluster, sample, Stage::Following).await?;
+
+    let files = sample.stage(Stage::Following);
+    report_replicas(cluster.server(0), &files).await?;
+    take_over(cluster.server(0)).await?;
+    ensure!(cluster.client().delete("/whole/newer").await?, "no file of HDFS was deleted");
+    cluster.client().mkdirs("/after-the-takeover").await?;
+    media::store(cluster, sample, Stage::TakenOver).await?;
+
+    let files = sample.stage(Stage::TakenOver);
+    let image = cluster.server(0).dir().join("name").display().to_string();
+    report_replicas(cluster.server(0), &files).await?;
+    cluster.metactl_ok(["move-in", "finalize", "--yes"]).await?;
+    cluster.metactl_ok(["move-out", "prepare"]).await?;
+    cluster.metactl_ok(["move-out", "write", &image, "--hadoop", "3.5", "--yes"]).await?;
+    media::store(cluster, sample, Stage::Stopped).await?;
+
+    report_replicas(cluster.server(0), &files).await?;
+    cluster.metactl_ok(["move-out", "hand-over", &image]).await?;
+    media::store(cluster, sample, Stage::HandedOver).await
+}
+
+/// Registers a simulated DataNode that has all blocks of the export.
+pub(super) async fn report_replicas(server: &Server, files: &Sample) -> anyhow::Result<()> {
+    let rows = files.exported_rows()?.into_iter().filter(|(key, _)| key[0] == table::BLOCK);
+    let blocks = rows.map(|(key, value)| Ok(keys::decode::<FileBlock>(&key, &value)?.block));
+    let report = encode_report(blocks.collect::<anyhow::Result<Vec<_>>>()?.into_iter());
+    Reporter::register(0, server.rpc_address()).await?.full_report(0, report).await
+}
+
+async fn seal(server: &Server) -> anyhow::Result<()> {
+    let request = SealRequest {
+        name_node: "nn1".into(),
+        txid: Some(server.admin().move_in().await?.txid),
+        configured: [("nn1".into(), "namenode.invalid:8020".into())].into(),
+    };
+    server.admin().seal(&request).await?;
+    Ok(())
+}
+
+/// Records the seal first, because an import or a restore forgets it.
+pub async fn take_over(server: &Server) -> anyhow::Result<()> {
+    seal(server).await?;
+    eventually("the end of all obstacles", TIMEOUT * 2, async || {
+        let obstacles = server.admin().move_in().await?.obstacles;
+        ensure!(obstacles.is_empty(), "{obstacles:?}");
+        Ok(Some(()))
+    })
+    .await?;
+    server.admin().take_over(&TakeOverRequest::default()).await?;
+    Ok(())
+}
