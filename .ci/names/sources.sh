@@ -20,6 +20,8 @@ names_in_sources() {
   rust_code operator crds/src/status* -not -path '*/build/*' |
     found reason '"\K([A-Z][a-z]+)+(?=")' |
     grep -vE " ($FOREIGN_WORDS)$|BackOff|Container|ErrImage"
+  # The restrictions under which a cluster serves no client are reasons too.
+  rust_code metaserver -path '*/restrictions/*' | found reason '\n +\K\w+(?= +\[No )'
   found problem '\n +(Critical|Warning|Notice) \K\w+(?=\s+")' <"$WORK/server.rs"
   found label '"\Kmetafs\.dev/[a-z-]+(?=")' <"$WORK/operator.rs"
   local metric='(\.register(_with_unit)?|counter: |histogram: )\(\s*"\K\w+'
