@@ -21,11 +21,16 @@ suites:
     run: >-
       packages_build;
       apt_install krb5-kdc krb5-admin-server krb5-user slapd ldap-utils strace python3-venv
-  - name: java
-    about: Java, and Hadoop's jars
+  - name: jdk
+    about: JDK 17 and Maven
     lane: tools
     optional: true
-    run: packages_java; e2e/clients/jars hadoop; e2e/clients/jars junit
+    run: packages_java
+  - name: java
+    about: Hadoop's jars
+    lane: tools
+    needs: [jdk]
+    run: e2e/clients/jars hadoop; e2e/clients/jars junit
   - name: programs
     about: the programs and their tests compile
     lane: compile

@@ -9,11 +9,11 @@ if [[ -n ${METAFS_SEED:-} ]]; then
   export PROPTEST_RNG_SEED=$METAFS_SEED METAFS_SOAK_SEED=${METAFS_SOAK_SEED:-$METAFS_SEED}
   # One round of each campaign of faults, instead of a minute.
   if [[ -z ${METAFS_FULL:-} ]]; then export METAFS_SOAK_SECONDS=${METAFS_SOAK_SECONDS:-20}; fi
-  # Kubernetes and kubectl collect garbage less often, and need about twice the memory.
-  export GOGC=${GOGC:-400}
-  # The tests import few of the modules that pip installs.
-  export PIP_COMPILE=false
 fi
+# Kubernetes and kubectl collect garbage less often, and need about twice the memory.
+export GOGC=${GOGC:-400}
+# The tests import few of the modules that pip installs.
+export PIP_COMPILE=false
 
 # unless_full WORD...: prints the words, except in e2e/test --full.
 unless_full() { [[ -n ${METAFS_FULL:-} ]] || echo "$@"; }

@@ -107,7 +107,6 @@ impl Run {
 
     fn command(&self, script: &str, arguments: &[String]) -> Command {
         let mut command = process::shell(&self.root, script, arguments);
-        command.env("METAFS_SEED", self.seed.to_string());
         command.envs(self.full.then_some(("METAFS_FULL", "1")));
         command
     }
@@ -117,7 +116,8 @@ impl Run {
         row: &Row,
         interrupted: watch::Receiver<bool>,
     ) -> impl Future<Output = anyhow::Result<()>> + use<> {
-        let (command, dir) = (self.command(&row.run, self.arguments_of(row)), self.dir(row));
+        let (mut command, dir) = (self.command(&row.run, self.arguments_of(row)), self.dir(row));
+        command.envs(row.tier.map(|_| ("METAFS_SEED", self.seed.to_string())));
         let limit = Duration::from_secs_f64(row.minutes.unwrap_or(DEFAULT_MINUTES) * 60.0);
         let limit = if self.full { limit * 3 } else { limit };
         async move { process::run(command, &dir, limit, interrupted).await }

@@ -85,10 +85,7 @@ impl Table {
                     name: format!("soak-{}", Vec::from_iter(words).join("-")),
                     about: format!("e2e/soak {form}"),
                     run: format!("{start}; {before}; e2e/soak {form}"),
-                    needs: match campaign.kubernetes {
-                        true => vec!["programs".into()],
-                        false => vec!["programs".into(), "control-plane".into()],
-                    },
+                    needs: Vec::from_iter((!campaign.kubernetes).then(|| "control-plane".into())),
                     minutes: Some(90.0),
                     ..Row::default()
                 });
