@@ -16,12 +16,12 @@
 //! - [`keys`] defines the keys of rows, `forms` the encoding of values and commands, and
 //!   [`features`] what needs which format version. [`format_1`] reads the first release's rows.
 //!
-//! # One folder for each feature
+//! # One directory for each feature
 //!
-//! In a folder, `mod.rs` defines the rows, `ops` adds the commands to [`Batch`], and `view` adds
+//! In a directory, `mod.rs` defines the rows, `ops` adds the commands to [`Batch`], and `view` adds
 //! the queries to [`View`].
 //!
-//! | folder | feature |
+//! | directory | feature |
 //! |---|---|
 //! | [`acl`], [`xattr`] | ACLs and extended attributes |
 //! | `quota` | quotas and recursive counts |

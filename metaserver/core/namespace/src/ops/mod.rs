@@ -1,7 +1,7 @@
 //! Implements the operations. Each one first checks everything, in HDFS's order, and then changes
 //! the batch's overlay.
 //!
-//! Each file contains a family of operations. Those of a feature are in `ops` of its own folder.
+//! Each file contains a family of operations. Those of a feature are in `ops` of its own directory.
 //! This file dispatches mutations, and contains the changes that several operations share.
 
 mod append;
