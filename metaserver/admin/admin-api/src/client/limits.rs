@@ -21,7 +21,7 @@ pub(super) const SCAN_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Maximum size in bytes of the response to a request for `path`.
 pub(super) fn response_limit(path: &str) -> usize {
-    match path {
+    match path.split_once('?').map_or(path, |(path, _query)| path) {
         "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
         "/v1/blocks/lost-ends" | "/v1/blocks/work" | "/v1/blocks/catalog" => MAX_LIST,
         "/v1/move-out" => MAX_LIST,
@@ -66,6 +66,11 @@ pub(super) fn truncate(text: &mut String) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_query_does_not_lower_the_limit() {
+        assert_eq!(response_limit("/v1/settings?inherited"), MAX_LIST);
+    }
 
     #[test]
     fn long_texts_are_truncated_at_any_depth() {
