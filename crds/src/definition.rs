@@ -254,7 +254,8 @@ mod tests {
         let mark = format!(r#""description":"{AS_IN_KUBERNETES}""#);
         let marked = with_marks().unwrap().to_string();
         let unmarked = marked.replace(&format!("{mark},"), "").replace(&format!(",{mark}"), "");
-        assert!(unmarked == metadatacluster().unwrap().to_string());
+        let definition = metadatacluster().unwrap().to_string();
+        assert!(unmarked == definition);
     }
 
     #[test]

@@ -27,7 +27,7 @@ pub async fn state(cluster: &Cluster, stage: Stage, medium: Medium) -> anyhow::R
     }
     // The root exists, so this write has no effect where it is allowed.
     let write = cluster.client().attempt("PUT", "/", "op=MKDIRS", b"").await;
-    state["refusal"] = json!(write.as_ref().err().map(|error| error.exception().unwrap_or("?")));
+    state["rejected"] = json!(write.as_ref().err().map(|error| error.exception().unwrap_or("?")));
     if stage.has_block_backup() {
         state["rollingUpgradeSince"] = json!(rolling_upgrade_since(cluster).await?);
         if medium != Medium::Export {
