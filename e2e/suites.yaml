@@ -65,15 +65,15 @@ suites:
     lane: crates
     needs: [programs]
     run: >-
-      cargo_test --test=namespace --test=rpc --test=webhdfs --test=replica --test=metactl
+      cargo_test --test=rpc --test=webhdfs --test=replica --test=metactl
       --test=convert --test=client --test=http --test=authentication --test=probe --test=rules
       --test=samples --test=release_0_2_0 --test=release_0_3_0 -- "$@"
-  - name: simulations
-    about: the backup and the block manager under simulated faults
+  - name: namespace
+    about: the rules of the namespace
     tier: local
     lane: crates
     needs: [programs]
-    run: cargo_test --test=simulation -- "$@"
+    run: cargo_test --test=namespace -- --skip random "$@"
   - name: hadoop
     about: Hadoop's client and shell, with a DataNode
     tier: local
@@ -153,6 +153,18 @@ suites:
     lane: crates
     needs: [programs, java, control-plane]
     run: use_api; e2e/clients/accounts/run
+  - name: simulations
+    about: the backup and the block manager under simulated faults
+    tier: ci
+    lane: crates
+    needs: [programs]
+    run: cargo_test --test=simulation -- "$@"
+  - name: histories
+    about: random histories of the namespace, against a model
+    tier: ci
+    lane: crates
+    needs: [programs]
+    run: cargo_test --test=namespace -- random
   - name: differential
     about: the same calls to metafs and to a NameNode
     tier: ci

@@ -72,9 +72,9 @@ build_all_programs() { cargo_build --bins "${UNOPTIMISED_BENCHMARKS[@]}" "$@"; }
 exec_runner() {
   need_rust
   need_tools cc=build-essential
-  local runner=$CARGO_TARGET_DIR/fast/metafs-test quiet=--quiet name
+  local runner=$BINARIES/metafs-test quiet=--quiet name
   [[ -x $runner ]] || quiet=''
-  PROFILE=fast cargo_build --bin=metafs-test $quiet
+  cargo_build --bin=metafs-test $quiet
   # The runner works in the root of the checkout.
   for name in METAFS_{BIN_DIR,OLD_BIN_DIR,DATA_DIR}; do
     if [[ -n ${!name:-} ]]; then export "$name=$(realpath -m "${!name}")"; fi

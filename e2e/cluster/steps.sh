@@ -7,6 +7,7 @@ source "$(dirname "${BASH_SOURCE[0]}")/all.sh"
 if [[ -n ${METAFS_SEED:-} ]]; then
   export METAFS_BIN_DIR=$BINARIES
   export PROPTEST_RNG_SEED=$METAFS_SEED METAFS_SOAK_SEED=${METAFS_SOAK_SEED:-$METAFS_SEED}
+  if [[ $PROFILE == fast && -z ${METAFS_FULL:-} ]]; then export PROPTEST_CASES=${PROPTEST_CASES:-16}; fi
   # One round of each campaign of faults, instead of a minute.
   if [[ -z ${METAFS_FULL:-} ]]; then export METAFS_SOAK_SECONDS=${METAFS_SOAK_SECONDS:-20}; fi
 fi

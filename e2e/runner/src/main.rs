@@ -51,9 +51,9 @@ enum Program {
 struct Test {
     #[command(flatten)]
     choice: Choice,
-    /// Tests optimised programs, which take much longer to compile
+    /// Uses the build of e2e/dev, as --local does: quick after an edit, but slow under load
     #[arg(long)]
-    optimised: bool,
+    fast: bool,
     /// Does not stop the Kubernetes that the tests have started
     #[arg(long)]
     keep: bool,
@@ -82,7 +82,7 @@ async fn main() -> ExitCode {
 }
 
 async fn test(options: Test) -> anyhow::Result<ExitCode> {
-    let Test { choice, optimised, keep, seed, list, arguments } = options;
+    let Test { choice, fast, keep, seed, list, arguments } = options;
     let root = std::env::current_dir()?;
     let mut table = Table::read(&root)?;
     table.add_short_campaigns(true);
@@ -106,11 +106,12 @@ async fn test(options: Test) -> anyhow::Result<ExitCode> {
     let interrupted = interruption()?;
     let (states, outcomes) = run.all(&rows, interrupted.clone()).await?;
 
+    let is_fast = fast || std::env::var("METAFS_PROFILE").is_ok_and(|name| name == "fast");
     let mut others = table.suites;
     others.retain(|other| choice.names.is_empty() && rows.iter().all(|row| row.name != other.name));
     print!("{}{}", report::times(&rows, &outcomes), report::left_out(&rows, &states, &others));
     for at in (0..rows.len()).filter(|at| states[*at] == State::Failed) {
-        print!("{}", report::failure(&run, &rows[at], &outcomes[at].results, optimised));
+        print!("{}", report::failure(&run, &rows[at], &outcomes[at].results, is_fast));
     }
     let passed: usize = outcomes.iter().map(|outcome| outcome.results.passed).sum();
     let failed: usize = outcomes.iter().map(|outcome| outcome.results.failed.len()).sum();
@@ -138,7 +139,7 @@ async fn soak(words: &[String]) -> anyhow::Result<ExitCode> {
         ["all"] | ["all", "--no-kubernetes"] => {
             let names = table.add_short_campaigns(words.len() == 1);
             let choice = Choice { names, ..Choice::default() };
-            test(Test { choice, optimised: true, seed: 1, ..Test::default() }).await
+            test(Test { choice, seed: 1, ..Test::default() }).await
         }
         ["all", ..] => bail!("usage: e2e/soak all [--no-kubernetes]"),
         [name, ..] => {

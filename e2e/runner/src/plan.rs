@@ -25,7 +25,7 @@ pub struct Choice {
     /// The tests on a Kubernetes of three nodes; on your own with KUBECONFIG and METAFS_IMAGE
     #[arg(long, group = "part")]
     pub k8s: bool,
-    /// Adds the suites of the tier "full", and runs the long forms on optimised programs
+    /// Adds the suites of the tier "full", and runs the long forms
     #[arg(long)]
     pub full: bool,
     /// Only these suites, and the steps that they need

@@ -72,7 +72,7 @@ pub fn left_out(rows: &[Row], states: &[State], others: &[Row]) -> String {
 }
 
 /// What has failed in a row, where its logs are, and the command that repeats it.
-pub fn failure(run: &Run, row: &Row, results: &Results, is_optimised: bool) -> String {
+pub fn failure(run: &Run, row: &Row, results: &Results, is_fast: bool) -> String {
     let output = process::read(&run.dir(row), OUTPUT);
     let mut text = format!("\n{} has FAILED:\n", row.name);
     text.extend(excerpt(&output).iter().map(|line| format!("  | {line:.300}\n")));
@@ -80,8 +80,9 @@ pub fn failure(run: &Run, row: &Row, results: &Results, is_optimised: bool) -> S
     let mut repeat = format!("e2e/test --seed {} {}", run.seed, row.name);
     if run.full {
         repeat += " --full";
-    } else if is_optimised {
-        repeat += " --optimised";
+    }
+    if is_fast {
+        repeat += " --fast";
     }
     for (at, argument) in run.arguments_of(row).iter().enumerate() {
         repeat +=
