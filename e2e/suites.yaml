@@ -404,25 +404,25 @@ suites:
   - name: 58-production
     about: the sample for production
     tier: ci
-    lane: security
+    lane: data
     needs: [10-install]
     run: e2e/k8s/58-production.sh
   - name: 57-outside
     about: zones, and clients outside Kubernetes
     tier: ci
-    lane: security
+    lane: life
     needs: [10-install]
     run: e2e/k8s/57-outside.sh
   - name: 59-move-in
     about: an outside HDFS moves in and back
     tier: full
-    lane: security
+    lane: life
     needs: [10-install]
     run: e2e/k8s/59-move-in.sh
   - name: 89-security
     about: Kerberos and ServiceAccounts
     tier: full
-    lane: security
+    lane: life
     needs: [10-install]
     run: e2e/k8s/89-security.sh
 

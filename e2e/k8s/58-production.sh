@@ -83,9 +83,12 @@ get_token() {
     --web-ca-file=/etc/hadoop/conf/ca.crt --account-token-file=/var/run/account/token \
     --file="/var/run/hadoop/$SRANDOM"
 }
+# The leadership may have moved since the upload.
 block_is_uploaded() {
-  kubectl get --raw "/api/v1/namespaces/$NAMESPACE/pods/$(leader):9872/proxy/metrics" |
-    grep '^metafs_block_backup_uploaded_blocks_total.* [1-9]'
+  local pod
+  for pod in "$NAME"-{0,1,2}; do
+    kubectl get --raw "/api/v1/namespaces/$NAMESPACE/pods/$pod:9872/proxy/metrics"
+  done | grep '^metafs_block_backup_uploaded_blocks_total.* [1-9]'
 }
 delete_and_undelete() {
   in_client hadoop fs -rm -skipTrash "$FILE"
