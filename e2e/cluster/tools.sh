@@ -79,7 +79,7 @@ has_tool() {
 
 # What the tests of e2e/test --local start.
 # shellcheck disable=SC2034
-TEST_TOOLS=(openssl=openssl tar=tar gzip=gzip {prlimit,flock}=util-linux)
+TEST_TOOLS=(openssl=openssl tar=tar gzip=gzip prlimit=util-linux flock=util-linux)
 
 # packages_compile [TOOL=PACKAGE...]: what Cargo needs, and these.
 packages_compile() {
