@@ -122,7 +122,7 @@ suites:
     run: run_clippy
   - name: examples
     about: the examples in the comments of the crates
-    tier: ci
+    tier: full
     lane: crates
     needs: [programs]
     run: cargo_test --doc
@@ -204,7 +204,7 @@ suites:
     run: e2e/dist-test
   - name: versions
     about: clients and DataNodes of older Hadoop
-    tier: ci
+    tier: full
     lane: servers
     needs: [programs, java, packages]
     run: e2e/clients/versions/run
@@ -283,7 +283,7 @@ suites:
     run: e2e/clients/relay-contents/run --kerberos
   - name: router
     about: two clusters behind Hadoop's Router
-    tier: ci
+    tier: full
     lane: hadoop
     needs: [programs, java, packages]
     run: e2e/clients/router/run
