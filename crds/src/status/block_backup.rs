@@ -72,6 +72,14 @@ pub struct BlockBackupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub garbage_bytes: Option<i64>,
 
+    /// Why the objects that no file needs have not expired.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub garbage_kept_by: Option<String>,
+
+    /// Size in bytes of the objects that a change of the store has left behind. They never expire.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_bytes: Option<i64>,
+
     /// Number of objects that the present leader has deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted_objects: Option<i64>,

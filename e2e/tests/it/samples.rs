@@ -244,6 +244,21 @@ async fn check_stage(stage: Stage) {
     }
 }
 
+#[tokio::test]
+async fn cold_files_of_format_5_are_not_uploaded_again_after_a_restore_even_from_a_copy() {
+    let sample = sample(5);
+    let checks = [false, true].map(async |is_copy| {
+        with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 6, async |cluster| {
+            let blocks = stages::continue_backup(cluster, &sample, is_copy).await?;
+            ensure!((blocks.uploaded_blocks, blocks.only_in_store) == (0, 6), "{blocks:?}");
+            let paths = questions::paths(cluster, Stage::Tiered).await?;
+            answers::ensure_same(&sample.record_of(Stage::Tiered)?.paths, &paths)
+        })
+        .await;
+    });
+    futures::future::join_all(checks).await;
+}
+
 async fn compare_stage(
     cluster: &mut Cluster,
     sample: &Sample,

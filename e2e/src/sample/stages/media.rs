@@ -17,7 +17,7 @@ use crate::server::merge;
 use crate::wait::eventually;
 
 /// The object store, in the directory of the server.
-const OBJECTS: &str = "objects";
+pub(super) const OBJECTS: &str = "objects";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Medium {
@@ -37,7 +37,7 @@ impl Medium {
     }
 
     /// Each archive has a volume, and the object store of the same moment.
-    fn archive(self, stage: &Sample) -> PathBuf {
+    pub(super) fn archive(self, stage: &Sample) -> PathBuf {
         stage.dir.join(if self == Self::Flushed { "flushed.tar.gz" } else { "logged.tar.gz" })
     }
 }

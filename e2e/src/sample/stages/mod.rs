@@ -4,6 +4,7 @@
 //! The programs of the release then open all of these, and answer the [`questions`]. Their answers
 //! are the [`Record`], with which the tests compare those of the current programs.
 
+mod copies;
 mod media;
 mod moves;
 pub mod questions;
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use serde_json::Value;
 
+pub use self::copies::continue_backup;
 pub use self::media::{Medium, open};
 pub(super) use self::moves::{hdfs_sample, take_over};
 use super::Sample;

@@ -23,6 +23,9 @@ fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
     let state = match &blocks.problem {
         _ if is_read_only => "not backed up by this cluster while it is read-only".to_owned(),
         _ if !blocks.enabled => "not backed up, because the block backup is off".to_owned(),
+        _ if blocks.location_owner.is_some() => {
+            "not backed up, because the store belongs to another backup".to_owned()
+        }
         _ if blocks.damaged_blocks > 0 => "the block backup is damaged".to_owned(),
         Some(problem) => format!("failing for {} s ({:?})", problem.seconds, problem.kind),
         None if blocks.counting => "not checked yet".to_owned(),
@@ -79,6 +82,9 @@ fn figures(blocks: &BlockBackupStatus) -> String {
     });
     let garbage = (blocks.garbage_objects > 0)
         .then(|| format!("{} ({})", blocks.garbage_objects, HumanBytes(blocks.garbage_bytes)));
+    let listed = |all: &[String]| (!all.is_empty()).then(|| all.join("; "));
+    let former = listed(&blocks.former_directories)
+        .map(|all| format!("{} ({all})", HumanBytes(blocks.former_bytes)));
     let tiering = match blocks.tiering {
         true => Some("on".to_owned()),
         false => trees(blocks).map(|_| "off, so WARM and COLD have no effect".to_owned()),
@@ -97,6 +103,8 @@ fn figures(blocks: &BlockBackupStatus) -> String {
         ("Objects", uses_store.then(|| blocks.location.clone())),
         ("Objects verified", if_on(verified)),
         ("Objects that only a retention keeps", garbage),
+        ("They are kept because", listed(&blocks.garbage_kept_by)),
+        ("Left behind by a change of the store", former),
         ("Objects deleted in this term", if_any(blocks.deleted_objects)),
         ("Problem of deletions", blocks.deletion_problem.as_ref().map(describe)),
         ("Problem of the objects' store", blocks.problem.as_ref().map(describe)),

@@ -86,6 +86,8 @@ pub struct UploadStatus {
     pub verification_outage: Option<Outage>,
     /// As this owner has last written it; `None`: it uploads no blocks.
     pub blocks: Option<BlockObjects>,
+    /// Why objects that no file needs have not expired, for people.
+    pub objects_kept_by: Vec<String>,
 }
 
 impl UploadStatus {

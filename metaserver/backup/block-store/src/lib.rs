@@ -7,11 +7,13 @@
 //! - [`Buckets`] and [`Shelf`]: the requests to the stores, with timeouts and retries.
 //! - `reader` and `writer`: read and write one object.
 //! - [`garbage`]: deletes the objects that are no longer needed.
+//! - [`homes`]: other addresses of a store, and copies of it.
 //! - [`ObjectServer`]: reads objects for clients.
 //! - [`StoreProbe`]: whether a worker sees the leader's store.
 //! - [`Worker`]: does the leader's jobs, within the bandwidth of its `pacer`.
 
 pub mod garbage;
+pub mod homes;
 mod layout;
 mod pacer;
 mod reader;

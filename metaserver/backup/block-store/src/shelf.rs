@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 
+use crate::homes::Originals;
 use crate::layout::Layout;
 
 /// Time for a request. A file system that hangs has no timeout of its own.
@@ -37,22 +38,29 @@ type Connection = (Arc<dyn Bucket>, Arc<Semaphore>);
 pub struct Buckets {
     credentials: Option<PathBuf>,
     known: Mutex<Vec<(BlockPlace, Connection)>>,
+    originals: Originals,
 }
 
 impl Buckets {
     /// `credentials` is the directory with the keys of the backup.
     pub fn new(credentials: Option<PathBuf>) -> Self {
-        Self { credentials, known: Mutex::default() }
+        Self { credentials, known: Mutex::default(), originals: Originals::default() }
     }
 
-    /// Returns each place where an era may be. An own era has exactly one.
+    /// Returns each place where an era may be. All but the one in the settings are only read.
     ///
     /// # Errors
     /// If the namespace has no such era, or an invalid place for it.
     pub fn shelves(&self, eras: &Eras, era: u32) -> Result<Vec<Shelf>, StoreError> {
         let unknown = || StoreErrorKind::Rejected.error(format!("the era {era} is unknown"));
         let name = eras.get(era).ok_or_else(unknown)?.name;
-        eras.places(era).map(|place| self.shelf(place, name)).collect()
+        let open = |place: &BlockPlace| -> Result<Shelf, StoreError> {
+            Ok(Shelf {
+                bucket: self.originals.open(self, eras, place)?,
+                ..self.shelf(place, name)?
+            })
+        };
+        eras.places(era).map(open).collect()
     }
 
     /// Returns the era with this name at one place.
@@ -69,8 +77,12 @@ impl Buckets {
     /// # Errors
     /// Also if the era is not at the place in the settings.
     pub fn own_shelf(&self, eras: &Eras, era: u32) -> Result<Shelf, StoreError> {
-        let shelf = self.shelves(eras, era)?.pop().filter(|_| eras.is_own(era));
+        let shelf = self.shelves(eras, era)?.into_iter().next().filter(|_| eras.is_own(era));
         shelf.ok_or_else(|| StoreErrorKind::Rejected.error("the store has changed"))
+    }
+
+    pub(crate) fn bucket(&self, place: &BlockPlace) -> Result<Arc<dyn Bucket>, StoreError> {
+        Ok(self.connect(place)?.0)
     }
 
     fn connect(&self, place: &BlockPlace) -> Result<Connection, StoreError> {

@@ -99,7 +99,7 @@ impl StoreProbe {
 
     async fn read(&self, eras: &Eras) -> Result<Sight, StoreError> {
         let Some((era, _)) = (0..).zip(&eras.all).last() else { return Ok(Sight::Store) };
-        for shelf in self.buckets.shelves(eras, era)? {
+        for shelf in self.buckets.shelves(&eras.at_home(), era)? {
             if shelf.verified_ms().await?.is_some() {
                 return Ok(Sight::Verified);
             }

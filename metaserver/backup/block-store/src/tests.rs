@@ -53,7 +53,7 @@ impl Store {
         let directory = Some(DirectoryLocation { path: dir.path().display().to_string() });
         let place = BlockPlace { prefix: "p".into(), directory, ..Default::default() };
         let era =
-            Era { name: 10, place, backup: "b".into(), cluster: "c".into(), last_stamp: None };
+            Era { name: 10, place, backup: "b".into(), cluster: "c".into(), ..Era::default() };
         Self {
             dir,
             eras: Eras::new(vec![era], None),
@@ -253,4 +253,29 @@ async fn an_upload_whose_block_has_changed_publishes_nothing() {
     let stored = JobResult::Stored(Mark::of(&row.block, 1));
     assert_eq!(worker.run(&Lagging(entry, row), &request).await, [stored]);
     assert!(object.exists());
+}
+
+#[tokio::test]
+async fn a_check_copies_what_an_adopted_copy_lacks_once_the_original_answers() {
+    let (mut store, copy) = (Store::new(), TempDir::new().unwrap());
+    let (row, mut adopted) = (store.put(1, 100).await, store.eras.all[0].clone());
+    fs::create_dir_all(copy.path().join("p/blocks/000000000000000a/02")).unwrap();
+    let location =
+        Location::Directory(DirectoryLocation { path: copy.path().display().to_string() });
+    let settings = BackupSettings::new(BackupMode::AsyncUpload, location, "p".into());
+    adopted.move_to(Eras::new(Vec::new(), Some(&settings)).home().unwrap(), false);
+    let open = Era { name: 11, former: Vec::new(), ..adopted.clone() };
+    store.eras = Eras::new(vec![adopted, open], Some(&settings));
+    assert_eq!(store.read(&row, 0..100).await, Some(content(100)));
+
+    let (eras, block) = (store.eras.clone(), Some(row.clone()));
+    let entry = Entry { pool: "p".into(), eras, uploads: true, block, datanode: None };
+    let job = Job { block: row.block, mark: row.mark, task: Task::Check };
+    let request = WorkRequest { jobs: vec![job], ..Default::default() };
+    let (worker, catalog) = (Worker::new(store.buckets.clone()), Lagging(entry, row.clone()));
+    let away = copy.path().join("away");
+    fs::rename(store.dir.path(), &away).unwrap();
+    assert_eq!(worker.run(&catalog, &request).await, [JobResult::Absent]);
+    fs::rename(&away, store.dir.path()).unwrap();
+    assert_eq!(worker.run(&catalog, &request).await, [JobResult::Stored(Mark::of(&row.block, 1))]);
 }

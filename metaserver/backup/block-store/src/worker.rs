@@ -14,7 +14,7 @@ use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::{BlockReader, Link, ReadError, ReplicaSender};
 use metafs_hadoop_proto::hdfs::ChecksumProto;
 use metafs_namespace::FsError;
-use metafs_namespace::block_backup::Mark;
+use metafs_namespace::block_backup::{Eras, Mark};
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_types::block_catalog::{DatanodeAddress, Question};
 use metafs_types::block_jobs::{Job, JobResult, Task, WorkRequest};
@@ -152,14 +152,34 @@ impl Work<'_> {
         match &self.job.task {
             Task::Upload { era, source } => self.upload(*era, source.as_ref()).await,
             Task::Load(target) => self.load(&self.locate(target)?).await,
-            Task::Check => {
-                let object = self.object().await?;
-                object.stored_sums().await?;
-                let mut reader = object.clone().read(0..self.job.block.length);
-                while reader.next().await?.is_some() {}
-                Ok(JobResult::Stored(object.mark))
-            }
+            Task::Check => self.check_at_home().await,
         }
+    }
+
+    /// An object that only the original of an adopted copy has is uploaded first.
+    async fn check_at_home(&self) -> Result<JobResult, Stop> {
+        let Entry { eras, uploads, block, .. } = &self.entry;
+        let may_upload = *uploads && block.as_ref().is_some_and(FileBlock::is_finished);
+        let Some(era) = eras.completing_era().filter(|_| may_upload) else {
+            return self.check(eras, self.job.mark).await;
+        };
+        let at_home = eras.at_home();
+        match self.check(&at_home, self.job.mark).await {
+            Err(Stop(JobResult::Absent)) => match self.upload(era, None).await? {
+                JobResult::Stored(mark) => self.check(&at_home, Some(mark)).await,
+                other => Ok(other),
+            },
+            result => result,
+        }
+    }
+
+    async fn check(&self, eras: &Eras, mark: Option<Mark>) -> Result<JobResult, Stop> {
+        let store = (&*self.worker.buckets, eras);
+        let object = Object::find(store, (self.job.block, mark), SHORT_RETRY_TIME).await?;
+        object.stored_sums().await?;
+        let mut reader = object.clone().read(0..self.job.block.length);
+        while reader.next().await?.is_some() {}
+        Ok(JobResult::Stored(object.mark))
     }
 
     /// Ends the job unless the block has its version and this `condition` in `entry`.

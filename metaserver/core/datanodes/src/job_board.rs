@@ -34,6 +34,8 @@ pub struct BackupFacts {
     pub is_fenced: bool,
     /// The leader has not verified the store, so it cannot tell whether workers see the same one.
     pub is_unverified: bool,
+    /// The leader has not found out yet whether the cluster may open an era at its place.
+    pub opens_no_era: bool,
     /// The next step gets, or earlier ones got, all changes of blocks up to this log index.
     pub index: u64,
 }

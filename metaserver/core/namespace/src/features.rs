@@ -87,6 +87,9 @@ pub const STORAGE_TYPES: Feature =
 /// The settings, rows and operations of [`crate::block_backup`].
 pub const BLOCK_BACKUP: Feature = Feature { format: Format::V5, name: "backup.blocks" };
 
+/// [`crate::block_backup::Adoption`], and the records of former homes.
+pub const ADOPTION: Feature = Feature { format: Format::V6, name: "The adoption of objects" };
+
 /// The rows and rules of [`crate::tiers`].
 pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage policy WARM or COLD" };
 

@@ -7,14 +7,14 @@ use metafs_format::{Feature, Form, FormError, form};
 
 use crate::acl::AclEntry;
 use crate::backup::{RestoreState, UploadProgress};
-use crate::block_backup::{Era, Mark};
+use crate::block_backup::{BlockBackupOp, Era, FormerHome, Home, Mark};
 use crate::blocks::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op};
 use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
-    ACCESS_TIMES, APPEND_NEW_BLOCK, BACKUP_LAG, BLOCK_BACKUP, BLOCK_FLOOR, DIFFERENCES,
+    ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BLOCK_BACKUP, BLOCK_FLOOR, DIFFERENCES,
     GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
     SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
@@ -80,8 +80,10 @@ form!(FileBlock {
     3 => sharing since SNAPSHOTS,
     4 => has_unknown_pipeline since MOVE_IN,
 });
-form!(Era { 1 => place });
+form!(Era { 1 => place, 2 => former since ADOPTION });
+form!(FormerHome { 1 => home });
 form!(HdfsKey);
+form!(Home { 1 => place });
 form!(Jump);
 form!(KeptTotals);
 form!(Keys { 1 => hdfs since MOVE_IN });
@@ -183,6 +185,7 @@ impl Form for Op {
             }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
+            Op::Blocks(BlockOp::Backup(BlockBackupOp::Adopt(_))) => Some(ADOPTION),
             Op::Blocks(BlockOp::Backup(_)) => Some(BLOCK_BACKUP),
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),

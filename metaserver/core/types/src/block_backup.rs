@@ -44,6 +44,14 @@ pub struct BlockBackupStatus {
     pub garbage_objects: u64,
     /// The size of their blocks.
     pub garbage_bytes: u64,
+    /// Why they have not expired, for people.
+    pub garbage_kept_by: Vec<String>,
+    /// The size of the objects that a change of the store has left behind, and that never expire.
+    pub former_bytes: u64,
+    /// The first of the directories that have them.
+    pub former_directories: Vec<String>,
+    /// Set if no block is uploaded because `location` belongs to this other backup.
+    pub location_owner: Option<String>,
     /// Objects that were deleted in this leader's term.
     pub deleted_objects: u64,
     /// Why objects that are no longer needed cannot be found or deleted.

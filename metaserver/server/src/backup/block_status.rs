@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use metafs_admin_api::{BlockBackupStatus, DrainState, ProblemReport, TieredTree};
+use metafs_admin_api::{BlockBackupStatus, DrainState, ProblemReport, TieredTree, UploadPhase};
 use metafs_backup::StoreError;
 use metafs_datanodes::BackupReport;
 use metafs_frontend::CommittedView;
-use metafs_namespace::RowsError;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::settings::BackupMode;
+use metafs_namespace::{Action, RowsError};
 
 use crate::replica::Replica;
 use crate::state::ServerState;
@@ -21,6 +21,8 @@ const SYNCED: Duration = Duration::from_secs(5);
 /// Limits of the named trees, and of the characters of each path.
 const MAX_TREES: usize = 20;
 const MAX_PATH: usize = 300;
+/// Limit of the named directories in former stores.
+const MAX_DIRECTORIES: usize = 20;
 
 /// What the namespace says.
 #[derive(Default)]
@@ -74,7 +76,17 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
         });
     let report = server.datanodes().backup_report();
     let GarbageReport { counts, error, .. } = shared.garbage.lock().clone();
+    let home = shared.home.lock().clone();
+    verification.error = verification.error.or(home.error);
     Some(BlockBackupStatus {
+        location_owner: home.original,
+        former_bytes: home.leftovers.bytes,
+        former_directories: home.leftovers.directories.into_iter().take(MAX_DIRECTORIES).collect(),
+        garbage_kept_by: if counts.objects > 0 {
+            garbage_kept_by(server, node)
+        } else {
+            Vec::new()
+        },
         drain,
         workers: shared.separate_workers.load(std::sync::atomic::Ordering::Relaxed),
         garbage_objects: counts.objects,
@@ -83,6 +95,18 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
         deletion_problem: error.map(|error| describe(error, Instant::now())),
         ..combine(&recorded, report, verification, Instant::now())
     })
+}
+
+fn garbage_kept_by(server: &ServerState, node: &Replica) -> Vec<String> {
+    let upload = server.backup().upload().unwrap_or_default();
+    let mut causes = upload.objects_kept_by;
+    if upload.outage.is_some() || upload.phase != UploadPhase::Tailing {
+        causes.push("the backup of the namespace is not up to date".into());
+    }
+    if node.restrictions(server.datanodes()).is_ok_and(|all| !all.allows(Action::Destroy)) {
+        causes.push("safe mode or another restriction forbids deletions".into());
+    }
+    causes
 }
 
 fn describe((error, since): (StoreError, Instant), now: Instant) -> ProblemReport {

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use futures::future::join_all;
 use metafs_admin_api::UploadPhase;
 use metafs_datanodes::{BackupFacts, Clearance, Datanodes, Manager, Outcome, Progress};
+use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::TablestoreMode;
@@ -91,7 +92,11 @@ fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
     let is_fenced = matches!(phase, Some(BackupExists | Fenced));
     let is_foreign = is_fenced || phase == Some(WaitingForOwner);
     let verification = server.block_backup().verification.lock().clone();
+    let cluster = node.cluster_id().unwrap_or_default();
+    let eras = node.view(|view| view.uploads_blocks().ok()?.then(|| view.eras().ok())?);
+    let may_open = |eras: Eras| server.block_backup().home.lock().may_open_era(&eras, &cluster);
     BackupFacts {
+        opens_no_era: !eras.ok().flatten().is_some_and(may_open),
         is_unverified: verification.verified_ms.is_none() || verification.error.is_some(),
         uploader: node.cluster_id().filter(|_| !is_foreign),
         is_fenced,

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use metafs_admin_api::block_jobs::{WorkReply, WorkRequest};
 use metafs_backup::StoreError;
+use metafs_block_store::homes::Leftovers;
 use metafs_block_store::{Buckets, ObjectServer, StoreProbe, Worker};
 use metafs_frontend::Backend;
 use metafs_frontend::catalog::LocalCatalog;
@@ -36,6 +37,7 @@ pub(crate) struct BlockBackup {
     pub planned: Notify,
     pub verification: Mutex<Verification>,
     pub garbage: Mutex<GarbageReport>,
+    pub home: Mutex<HomeReport>,
     /// The term in which a drain has become complete, and the start of that drain.
     pub drained: Mutex<Option<(u64, i64)>>,
 }
@@ -63,6 +65,26 @@ pub(crate) struct GarbageReport {
     pub error: Option<(StoreError, Instant)>,
 }
 
+/// What the leader knows about the objects that were uploaded under other addresses.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct HomeReport {
+    /// With these eras, the cluster may upload, and has nothing more to adopt.
+    pub examined: Option<Eras>,
+    /// The place in the settings belongs to this backup, from which the namespace comes.
+    pub original: Option<String>,
+    /// With the time of the first one.
+    pub error: Option<(StoreError, Instant)>,
+    pub leftovers: Leftovers,
+}
+
+impl HomeReport {
+    /// False while an era is open, so that the answer does not outlast a change of the settings.
+    pub fn may_open_era(&self, eras: &Eras, cluster: &str) -> bool {
+        eras.open_for(cluster).is_none()
+            && (eras.foreign().next().is_none() || self.examined.as_ref() == Some(eras))
+    }
+}
+
 impl BlockBackup {
     pub fn new(credentials: Option<PathBuf>) -> Self {
         let buckets = Arc::new(Buckets::new(credentials));
@@ -78,6 +100,7 @@ impl BlockBackup {
             planned: Notify::new(),
             verification: Mutex::default(),
             garbage: Mutex::default(),
+            home: Mutex::default(),
             drained: Mutex::default(),
         }
     }

@@ -117,6 +117,9 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     status.loading_blocks = counted(blocks.loading_blocks);
     status.garbage_objects = Some(int(blocks.garbage_objects));
     status.garbage_bytes = Some(int(blocks.garbage_bytes));
+    status.garbage_kept_by =
+        Some(truncate(&blocks.garbage_kept_by.join("; "), 1000)).filter(|text| !text.is_empty());
+    status.former_bytes = Some(int(blocks.former_bytes)).filter(|bytes| *bytes > 0);
     status.deleted_objects = Some(int(blocks.deleted_objects));
     status.workers = Some(int(blocks.workers));
     status.last_verified_time = blocks.verified_ms.and_then(time);
@@ -140,6 +143,7 @@ pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
     (status.lag_seconds, status.open_files) = (None, None);
     (status.evicting_blocks, status.loading_blocks) = (None, None);
     (status.garbage_objects, status.garbage_bytes, status.deleted_objects) = (None, None, None);
+    status.garbage_kept_by = None;
     let rare = [&mut status.borrowed_blocks, &mut status.damaged_blocks, &mut status.only_in_store];
     for count in rare.into_iter().flatten() {
         *count = count.signum();

@@ -6,7 +6,8 @@
 use std::time::Duration;
 
 use metafs_format::form;
-use metafs_namespace::block_backup::Eras;
+use metafs_namespace::block_backup::{Eras, Home};
+use metafs_namespace::features::ADOPTION;
 use metafs_namespace::settings::BlockPlace;
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +20,7 @@ const STEPS: u64 = 24;
 /// Limits of the lists, which each heartbeat writes.
 const MAX_STEPS: usize = 64;
 const MAX_ERAS: usize = 256;
+const MAX_FORMER: usize = 16;
 
 /// No restore needs the objects of a state before this one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,9 +57,20 @@ pub struct BlockObjects {
     steps: Vec<HorizonStep>,
     /// An earlier state may lack objects.
     pub from_ms: i64,
+    /// What it had at other addresses, and has not adopted. The oldest first.
+    #[serde(skip)]
+    pub former: Vec<FormerEras>,
 }
 
-form!(BlockObjects { 1 => place });
+/// Eras that a backup, or the original of a copy, had before its address changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerEras {
+    pub home: Home,
+    pub eras: Vec<u64>,
+}
+
+form!(BlockObjects { 1 => place, 2 => former since ADOPTION });
+form!(FormerEras { 1 => home });
 
 impl BlockObjects {
     /// The last stated retention.
@@ -65,19 +78,48 @@ impl BlockObjects {
         self.keep_ms
     }
 
+    /// The retention that applies.
+    pub(super) fn kept_ms(&self) -> u64 {
+        self.keep_ms.unwrap_or(DEFAULT_KEEP_MS)
+    }
+
+    pub fn home(&self) -> Home {
+        Home { backup: self.backup.clone(), place: self.place.clone() }
+    }
+
     /// Records the eras and the stated retention of an owner that uploads blocks.
     pub fn include(&mut self, eras: &Eras, keep: Option<Duration>) {
         let place = eras.configured.clone().unwrap_or_default();
         if self.backup != eras.backup || !self.place.is_same(&place) {
-            self.eras.clear();
+            let left = FormerEras { home: self.home(), eras: std::mem::take(&mut self.eras) };
+            self.former.push(left);
         }
         (self.backup, self.place) = (eras.backup.clone(), place);
         self.keep_ms = keep.map(millis).or(self.keep_ms);
-        for (_, era) in (0..).zip(&eras.all).filter(|(at, _)| eras.is_own(*at)) {
+        self.take_back(eras);
+        for era in eras.own() {
             self.eras.retain(|name| *name != era.name);
             self.eras.push(era.name);
         }
         self.eras.drain(..self.eras.len().saturating_sub(MAX_ERAS));
+    }
+
+    /// The eras that the namespace does not list follow those that it has adopted.
+    fn take_back(&mut self, eras: &Eras) {
+        let present = self.home();
+        for FormerEras { home, eras: names } in &mut self.former {
+            let is_adopted = home.is_same(&present)
+                || eras.own().flat_map(|era| era.homes()).any(|had| had.is_same(home));
+            let follows =
+                |name: &mut u64| is_adopted && eras.foreign().all(|era| era.name != *name);
+            for name in names.extract_if(.., follows) {
+                if !self.eras.contains(&name) {
+                    self.eras.insert(0, name);
+                }
+            }
+        }
+        self.former.retain(|former| !former.eras.is_empty());
+        self.former.drain(..self.former.len().saturating_sub(MAX_FORMER));
     }
 
     /// Starts a lineage, unless the owner continues the journal of the present one.
@@ -91,7 +133,7 @@ impl BlockObjects {
     /// Lets time pass. The journal reaches to `end`, and a restore can go back by `history_ms`.
     /// `None`: restores may need any state for now.
     pub fn advance(&mut self, more: Duration, end: Moment, history_ms: Option<u64>) {
-        let keep_ms = self.keep_ms.unwrap_or(DEFAULT_KEEP_MS).max(history_ms.unwrap_or(0));
+        let keep_ms = self.kept_ms().max(history_ms.unwrap_or(0));
         for step in &mut self.steps {
             step.age_ms = step.age_ms.saturating_add(millis(more));
         }

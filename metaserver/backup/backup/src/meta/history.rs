@@ -35,7 +35,7 @@ pub struct Period {
     pub from_ms: i64,
     /// How long ago it ended, in ms. Only the time in which an owner writes counts.
     pub age_ms: u64,
-    /// The age up to which it is kept, even by another cluster with a shorter retention.
+    /// The age up to which it is kept, even by another cluster that starts with a shorter retention.
     pub keep_ms: u64,
     /// A verification found damage in it.
     pub damaged: bool,

@@ -10,6 +10,7 @@ mod chain;
 mod findings;
 mod gaps;
 mod history;
+mod retention;
 mod safeguards;
 
 use std::time::Duration;

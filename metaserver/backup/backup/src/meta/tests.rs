@@ -203,6 +203,10 @@ fn a_reinstated_backup_changes_places_with_the_present_one() {
 
 /// The eras of a cluster with its backup at `endpoint`. It has inherited one from "http://a".
 fn eras(endpoint: &str) -> Eras {
+    eras_at(endpoint, false)
+}
+
+fn eras_at(endpoint: &str, adopts: bool) -> Eras {
     let settings = |endpoint: &str| {
         let s3 = S3Location {
             bucket: "b".into(),
@@ -217,8 +221,11 @@ fn eras(endpoint: &str) -> Eras {
         }
     };
     let Eras { configured, backup, .. } = Eras::new(Vec::new(), Some(&settings("http://a")));
-    let era =
-        Era { name: 9, place: configured.unwrap(), backup, cluster: "c".into(), last_stamp: None };
+    let mut era =
+        Era { name: 9, place: configured.unwrap(), backup, cluster: "c".into(), ..Era::default() };
+    if adopts {
+        era.move_to(Eras::new(Vec::new(), Some(&settings(endpoint))).home().unwrap(), false);
+    }
     Eras::new(vec![era], Some(&settings(endpoint)))
 }
 
@@ -229,6 +236,42 @@ fn a_copy_of_the_backup_owns_no_era_of_the_original() {
     assert_eq!(blocks.eras, [9]);
     blocks.include(&eras("http://copy"), None);
     assert!(blocks.eras.is_empty());
+}
+
+#[test]
+fn the_eras_of_replaced_clusters_follow_an_adopted_era() {
+    let mut blocks = BlockObjects::default();
+    blocks.include(&eras("http://a"), None);
+    blocks.eras.push(5);
+    blocks.include(&eras("http://alias"), None);
+    assert_eq!((blocks.eras.len(), &blocks.former[0].eras), (0, &vec![9, 5]));
+    let meta = Meta { blocks: Some(blocks.clone()), format: Format::V6, ..uploaded() };
+    assert_eq!(Meta::decode(&meta.encode()).unwrap(), meta);
+    blocks.include(&eras_at("http://alias", true), None);
+    assert_eq!((blocks.eras, blocks.former.len()), (vec![5, 9], 0));
+}
+
+#[test]
+fn only_a_lowered_retention_shortens_the_history_of_a_former_cluster() {
+    const HOUR: Duration = Duration::from_secs(3600);
+    let mut meta = Meta { format: Format::V5, ..owned_by(Some(&uploaded()), "b") };
+    meta.history.retention_ms = millis(72 * HOUR);
+    meta.set_retentions(&cluster("b"), Some(HOUR), 24 * HOUR);
+    meta.start_run(None, false);
+    meta.backfill =
+        Some(Backfill { base: base(4, Position::default(), Vec::new()), cursor: Vec::new() });
+    meta.complete_backfill();
+    meta.history.retention_ms = millis(HOUR);
+    for (history, replaced, kept) in
+        [(Some(1), 24, 72), (None, 24, 72), (Some(0), 24, 24), (Some(0), 0, 0)]
+    {
+        meta.set_retentions(&cluster("b"), history.map(|hours: u32| HOUR * hours), HOUR * replaced);
+        let causes = meta.objects_kept_by(4);
+        assert!(causes[0].contains("replacedBackupRetentionHours"), "{causes:?}");
+        assert!(causes[1].contains(&format!("kept for {kept} hours")), "{causes:?}");
+    }
+    meta.drop_expired(Duration::ZERO);
+    assert_eq!((meta.history_of(4), meta.objects_kept_by(4).len()), (Some(0), 0));
 }
 
 #[test]

@@ -155,8 +155,9 @@ fn complete_base(meta: &mut Meta, backfill: &Backfill, config: &UploadConfig) {
     }
     meta.backfill = Some(backfill.clone());
     meta.complete_backfill();
-    // The longer retention of a handover is only for what the other cluster wrote.
-    meta.history.retention_ms = stated_ms;
+    // The longer retention of a handover is only for what the other cluster wrote. A cluster that
+    // starts with a shorter one has not lowered it, unless it states that it wants no history.
+    meta.history.retention_ms = if history.is_zero() { stated_ms } else { millis(history) };
 }
 
 /// Whether the journal is so long that a new base backup is due.

@@ -46,10 +46,7 @@ fn without_expired(mut meta: Meta, config: &UploadConfig) -> Option<(Meta, u64)>
     if meta.owner.cluster.id != config.cluster.id || !meta.is_backup_of(&config.cluster) {
         return None;
     }
-    if let Some(history) = config.history {
-        meta.history.set_retention(&config.cluster, history);
-    }
-    meta.safeguards.set_replaced_retention(config.retention, !meta.replaced.is_empty());
+    meta.set_retentions(&config.cluster, config.history, config.retention);
     meta.drop_expired(config.retention);
     let own_span = meta.base.as_ref()?.spans.iter().find(|span| span.epoch == meta.owner.epoch);
     let next = own_span.map_or(0, |span| span.first);

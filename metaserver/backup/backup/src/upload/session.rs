@@ -1,5 +1,6 @@
 //! The state that the parts of a session share.
 
+use metafs_namespace::features::ADOPTION;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -138,6 +139,9 @@ impl Session<'_> {
                     let blocks = meta.blocks.get_or_insert_default();
                     blocks.include(eras, self.config.object_retention);
                     blocks.follow(self.chain, self.ownership.nonce() as u64);
+                    if !meta.format.has(ADOPTION) {
+                        blocks.former.clear();
+                    }
                 }
                 if !meta.format.has(HISTORY) {
                     meta.history = BackupHistory::default();
@@ -150,6 +154,7 @@ impl Session<'_> {
             status.checkpointed.time_ms = journal_end.time_ms;
             status.set_history(&meta, &self.findings.lock());
             status.blocks = meta.blocks.clone().filter(|_| eras.is_some());
+            status.objects_kept_by = meta.objects_kept_by(self.chain);
         });
         self.meta.send_replace(meta.clone());
         Ok(meta)
@@ -167,13 +172,8 @@ impl Session<'_> {
     /// Stores the retention and the findings, unless they are still those of another cluster.
     fn record_own_state(&self, meta: &mut Meta) {
         let UploadConfig { cluster, history, retention, .. } = self.config;
-        if meta.format.has(SAFEGUARDS) {
-            meta.safeguards.set_replaced_retention(*retention, !meta.replaced.is_empty());
-        }
+        meta.set_retentions(cluster, *history, *retention);
         if meta.is_backup_of(cluster) {
-            if let Some(history) = history {
-                meta.history.set_retention(cluster, *history);
-            }
             meta.history.findings.clone_from(&self.findings.lock());
         }
     }

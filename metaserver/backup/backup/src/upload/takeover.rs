@@ -115,11 +115,8 @@ pub async fn take_over<'a>(
     let chain = end.as_ref().map(|(chain, _)| *chain);
     let start_run = |meta: &mut Meta| {
         meta.start_run(chain, superseded);
-        if meta.format.has(HISTORY)
-            && meta.is_backup_of(&config.cluster)
-            && let Some(history) = config.history
-        {
-            meta.history.set_retention(&config.cluster, history);
+        if meta.format.has(HISTORY) && meta.is_backup_of(&config.cluster) {
+            meta.set_retentions(&config.cluster, config.history, config.retention);
         }
     };
     let meta = ownership.update(start_run).await?;

@@ -3,10 +3,13 @@
 //! An object contains one version of a block, and is in an [`Era`]. The block's row then gets a
 //! [`Mark`]. docs/internals/block-backup.md explains the rules.
 
+mod homes;
 mod ops;
 
+use metafs_format::tail::in_text_only;
 use serde::{Deserialize, Serialize};
 
+pub use self::homes::{Adoption, FormerHome, Home, Likeness};
 use crate::blocks::{Block, FileBlock};
 use crate::settings::{BackupSettings, BlockPlace};
 
@@ -14,7 +17,7 @@ use crate::settings::{BackupSettings, BlockPlace};
 ///
 /// Two clusters from one backup can give the same id and stamp to different bytes. So no cluster
 /// uploads into the era of another.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Era {
     /// Random.
     pub name: u64,
@@ -25,6 +28,9 @@ pub struct Era {
     pub cluster: String,
     /// Set when uploads of this namespace end. Objects with later stamps are of another history.
     pub last_stamp: Option<u64>,
+    /// What `place` and `backup` were before each [`Adoption`], the newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", with = "in_text_only")]
+    pub former: Vec<FormerHome>,
 }
 
 /// Says which object has the bytes of a block.
@@ -82,6 +88,8 @@ pub enum BlockBackupOp {
     ReleaseFiles(Vec<u64>),
     /// Works off a part of the queue of [`crate::tiers`].
     ApplyTiers,
+    /// It fails if the settings name another home by now.
+    Adopt(Adoption),
 }
 
 /// The eras of a namespace, and what its settings say about them.
@@ -126,7 +134,7 @@ impl Eras {
     /// Where the objects of an era may be. The settings come first: they may name a copy of the
     /// bucket, or another address of it.
     pub fn places(&self, era: u32) -> impl Iterator<Item = &BlockPlace> {
-        let recorded = self.get(era).map(|era| &era.place);
+        let recorded = self.get(era).into_iter().flat_map(Era::places);
         let differs = |place: &&BlockPlace| !self.configured.iter().any(|at| at.is_same(place));
         self.configured.iter().chain(recorded.filter(differs))
     }

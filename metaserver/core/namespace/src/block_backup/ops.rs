@@ -1,6 +1,6 @@
 //! Records eras and marks of the block backup, and closes files for a drain.
 
-use crate::block_backup::{BlockBackupOp, Era, Eras, Mark};
+use crate::block_backup::{Adoption, BlockBackupOp, Era, Eras, Mark};
 use crate::blocks::{Block, BlockOwner, FileBlock};
 use crate::features::BLOCK_BACKUP;
 use crate::keys::{self, ERAS_KEY};
@@ -12,6 +12,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn change_block_backup(&mut self, op: &BlockBackupOp) -> Result<Reply, Failure> {
         match op {
             BlockBackupOp::OpenEra { name, cluster } => self.open_era(*name, cluster)?,
+            BlockBackupOp::Adopt(adoption) => self.adopt(adoption)?,
             BlockBackupOp::SetMarks(marks) => {
                 marks.iter().try_for_each(|(block, mark)| self.set_mark(block, *mark))?;
             }
@@ -46,8 +47,27 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Io, "The block backup is off".into());
         };
         self.close_eras()?;
-        let era = Era { name, place, backup, cluster: cluster.into(), last_stamp: None };
+        let era = Era { name, place, backup, cluster: cluster.into(), ..Era::default() };
         Ok(self.edit_eras(|all, _| all.push(era))?)
+    }
+
+    fn adopt(&mut self, adoption: &Adoption) -> Result<(), Failure> {
+        let settings = self.settings.clone().unwrap_or_default();
+        let home = Eras::new(Vec::new(), settings.backup.as_ref()).home();
+        let Some(home) = home.filter(|home| home.identity() == adoption.home) else {
+            return fail(ErrorKind::Io, "The store of the block backup has changed".into());
+        };
+        Ok(self.edit_eras(|all, stamp| {
+            for era in all {
+                let adopted = adoption.eras.iter().find(|(name, _)| *name == era.name);
+                let Some(&(_, is_alias)) = adopted else { continue };
+                era.move_to(home.clone(), is_alias);
+                if !is_alias {
+                    // The next era has no record of a verification, so the copy gets one.
+                    era.last_stamp.get_or_insert(stamp);
+                }
+            }
+        })?)
     }
 
     /// Ends the uploads of this namespace into all eras, as after an import or a restore.

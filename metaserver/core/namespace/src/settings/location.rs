@@ -166,6 +166,23 @@ impl Location {
             None => format!("{self}/{prefix}"),
         }
     }
+
+    /// This store at the address in a result of [`Self::identify`]; `None`: that result differs in
+    /// more than the endpoint, or the path of a directory.
+    pub fn at_address_of(&self, identity: &str, prefix: &str) -> Option<Self> {
+        let endpoint = identity.rsplit_once(" at ").map(|(_, endpoint)| endpoint.to_owned());
+        let mut other = self.clone();
+        match &mut other {
+            Self::Tablestore(at) => at.endpoint = endpoint?,
+            Self::S3(at) => at.endpoint = endpoint,
+            Self::Gcs(at) => at.endpoint = endpoint,
+            Self::Azure(at) => at.endpoint = endpoint,
+            Self::Directory(at) => {
+                at.path = identity.strip_prefix("file://")?.strip_suffix(prefix)?.into();
+            }
+        }
+        (other.identify(prefix) == identity).then_some(other)
+    }
 }
 
 impl std::fmt::Display for Location {
@@ -213,4 +230,24 @@ fn check_url(field: &str, url: Option<&str>) -> Result<(), String> {
     }
     // The value is not shown, as it may have a password or a signature.
     Err(format!("{field} must be a URL without a user or a query, such as https://HOST:9000"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_address_of_a_former_location_may_differ() {
+        let s3 = Location::S3(S3Location { bucket: "b".into(), ..Default::default() });
+        let directory = Location::Directory(DirectoryLocation { path: "/new".into() });
+        for (present, former, may_be_alias) in [
+            (&s3, "s3://b/p at http://old", true),
+            (&s3, "s3://c/p at http://old", false),
+            (&s3, "s3://b/q", false),
+            (&directory, "file:///old/p", true),
+            (&directory, "file:///old/up", false),
+        ] {
+            assert_eq!(present.at_address_of(former, "p").is_some(), may_be_alias, "{former}");
+        }
+    }
 }

@@ -43,6 +43,14 @@ fn check_errors(blocks: &BlockBackupStatus, found: &mut Found) {
         let reason = if is_gone { Reason::BackupUnusable } else { Reason::BackupFailing };
         found.add(reason, format!("The block backup has an error: {message}"));
     }
+    if let Some(owner) = &blocks.location_owner {
+        let text = format!(
+            "No block is uploaded, because {} belongs to the backup {owner}, from which this \
+             cluster comes. Name another bucket in backup.blocks, or another prefix.",
+            blocks.location
+        );
+        found.add(Reason::BackupUnusable, text);
+    }
     if let Some(problem) = lasting(blocks.deletion_problem.as_ref()) {
         let text = format!("Objects that no file needs are not deleted: {}", problem.message);
         found.add(Reason::ObjectsNotDeleted, text);

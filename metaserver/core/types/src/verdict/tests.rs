@@ -189,6 +189,7 @@ fn a_block_backup_is_healthy_if_it_is_off_or_has_its_own_objects() {
         (json!({"synced": false, "waitingBlocks": 0, "counting": true}), BlocksUnchecked),
         (json!({"damagedBlocks": 1}), BackupDamaged),
         (json!({"enabled": false, "borrowedBlocks": 1}), BlocksBorrowed),
+        (json!({"locationOwner": "s3://original/demo"}), BackupUnusable),
         (json!({"drain": "Draining"}), Draining),
         (json!({"enabled": false, "drain": "Drained"}), Draining),
     ] {

@@ -51,6 +51,7 @@
  *   uploadedBytes: number, verifiedMs: number | null, verifying: boolean, drain: string | null,
  *   loadingBlocks: number, evictingBlocks: number, tiering: boolean, tieredTreeCount: number,
  *   garbageObjects: number, garbageBytes: number, workers: number,
+ *   garbageKeptBy?: string[], formerBytes?: number,
  *   problem: {message: string} | null,
  *   transferProblem: {message: string} | null}} BlockBackupStatus */
 

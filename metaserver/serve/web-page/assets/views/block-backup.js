@@ -37,6 +37,8 @@ export function contentsFacts(blocks) {
     (tiering || trees > 0) && ["WARM and COLD", `${counted(trees, "tree")}, tiering is ${state}`],
     evictingBlocks > 0 && ["Waiting for eviction", counted(evictingBlocks, "block")],
     garbageObjects > 0 && ["Kept only for restores", amount(garbageObjects, blocks.garbageBytes)],
+    !!blocks.garbageKeptBy?.length && ["Kept because", blocks.garbageKeptBy.join("; ")],
+    !!blocks.formerBytes && ["Left in former stores", bytes(blocks.formerBytes)],
     blocks.workers > 0 && ["Separate workers", count(blocks.workers)],
     borrowedBlocks > 0 && ["In another backup or store", counted(borrowedBlocks, "block")],
     damagedBlocks > 0 && ["Missing or changed", counted(damagedBlocks, "object")],

@@ -4,6 +4,7 @@ mod crew;
 mod dispatch;
 mod drain;
 mod garbage;
+mod homes;
 mod sweep;
 mod tiers;
 mod verification;
@@ -11,6 +12,7 @@ mod verification;
 pub(super) use dispatch::Dispatch;
 pub(super) use drain::Drain;
 pub(super) use garbage::Garbage;
+pub(super) use homes::Homes;
 pub(super) use tiers::Tiers;
 pub(super) use verification::ObjectVerification;
 

@@ -30,7 +30,7 @@ pub(super) async fn find_doubtful(
     let (marked, mut doubtful) = read_marks(member, sample).await?;
     for (era, unseen) in marked {
         let unseen = Mutex::new(unseen);
-        for shelf in member.server.block_backup().buckets.shelves(eras, era)? {
+        for shelf in member.server.block_backup().buckets.shelves(&eras.at_home(), era)? {
             if !unseen.lock().is_empty()
                 && let Err(error) = tick_off(member, &shelf, &unseen).await
                 // Another era may be at its second place. If not, the checks report the error.

@@ -75,6 +75,7 @@ impl Backup {
 
     fn open_era(&mut self) {
         if let Context { is_enabled: true, era: None, .. } = self.context
+            && !self.facts.opens_no_era
             && let Some(cluster) = self.facts.uploader.clone()
         {
             self.proposals.push(BlockBackupOp::OpenEra { name: rand::random(), cluster });

@@ -4,6 +4,7 @@
 //! backups, with tiering and the deletion of `garbage`, against its `invariants`.
 //! `e2e/soak block-rules` shows that the tests fail without each rule of the design.
 
+mod adoption;
 mod counts;
 mod garbage;
 mod histories;

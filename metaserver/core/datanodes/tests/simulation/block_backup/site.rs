@@ -129,7 +129,7 @@ impl Site {
         }
         let is_fenced = self.role == Role::Fenced;
         let uploader = (!is_fenced).then(|| self.chain.to_string());
-        let facts = BackupFacts { uploader, is_fenced, is_unverified: false, index: cluster.index };
+        let facts = BackupFacts { uploader, is_fenced, index: cluster.index, ..Default::default() };
         cluster.servers[cluster.leader].manager.as_mut().unwrap().set_backup_facts(facts);
         cluster.backup = Some((MemoryRows::default(), self.uploaded));
         for number in (0..SERVERS).filter(|_| luck.allows(0.8)) {

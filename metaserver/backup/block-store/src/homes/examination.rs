@@ -1,0 +1,121 @@
+//! Examines the place in the settings before a cluster uploads there for the first time.
+
+use metafs_backup::{BlockObjects, StoreError};
+use metafs_namespace::block_backup::{Adoption, Era, Eras, Home, Likeness};
+use metafs_namespace::settings::BlockPlace;
+
+use super::markers::{EraDirectory, compare};
+use crate::shelf::Buckets;
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Finding {
+    /// The cluster may upload, after this adoption.
+    Usable(Option<Adoption>),
+    /// The place is that of this backup, from which the namespace comes. It must stay untouched.
+    Original(String),
+}
+
+/// The cluster must own the backup in its settings.
+#[derive(Debug)]
+pub struct Examination<'a> {
+    pub buckets: &'a Buckets,
+    pub eras: &'a Eras,
+    /// The id of the cluster.
+    pub cluster: &'a str,
+    /// From the metadata of that backup. It names the home in the settings.
+    pub recorded: &'a BlockObjects,
+    /// Other addresses of that backup, as in [`Home::backup`].
+    pub aliases: &'a [String],
+    /// Whether the format version allows an adoption.
+    pub may_adopt: bool,
+    /// What markers have shown about former places, so that a repetition writes none.
+    pub compared: &'a mut Vec<(BlockPlace, Likeness)>,
+}
+
+impl Examination<'_> {
+    /// # Errors
+    /// If the place in the settings fails. A former place may be gone.
+    pub async fn run(mut self) -> Result<Finding, StoreError> {
+        let (eras, home) = (self.eras, self.recorded.home());
+        let is_here = |era: &Era| era.cluster == self.cluster && era.place.is_same(&home.place);
+        let is_in_use = !self.recorded.eras.is_empty() || eras.all.iter().any(is_here);
+        let mut adopted = Vec::new();
+        for era in Vec::from_iter(eras.foreign()) {
+            let exists = self.directory(era.name)?.exists().await?;
+            let mut is_free = exists && self.may_adopt;
+            for rival in self.rivals(era, &home) {
+                if !exists && !rival.place.is_same(&home.place) {
+                    continue;
+                }
+                let marker = self.compare(era.name, &rival.place).await?;
+                let has_used =
+                    |own: &Era| own.cluster == self.cluster && own.place.is_same(&rival.place);
+                if marker == Likeness::Same && !is_in_use && !eras.all.iter().any(has_used) {
+                    return Ok(Finding::Original(rival.backup));
+                }
+                is_free &= rival.compare_places(&home, marker) == Likeness::Different;
+            }
+            adopted.extend(is_free.then_some(era));
+        }
+        if adopted.is_empty() || !self.claim(&adopted).await? {
+            return Ok(Finding::Usable(None));
+        }
+        // Only the cluster that has uploaded last can continue its era, so no other one asks.
+        let asks = eras.all.last().is_some_and(|last| last.cluster == self.cluster);
+        let mut adoption = Adoption { home: home.identity(), eras: Vec::new() };
+        for era in adopted {
+            let is_alias = asks && self.compare(era.name, &era.place).await? == Likeness::Same;
+            adoption.eras.push((era.name, is_alias));
+        }
+        Ok(Finding::Usable(Some(adoption)))
+    }
+
+    fn directory(&self, era: u64) -> Result<EraDirectory, StoreError> {
+        EraDirectory::new(self.buckets, &self.recorded.place, era)
+    }
+
+    /// The homes of an era in which another backup owns the objects, if their place is this one.
+    fn rivals(&self, era: &Era, home: &Home) -> Vec<Home> {
+        // The backup has adopted it after the state that this cluster has restored.
+        if self.recorded.eras.contains(&era.name) {
+            return Vec::new();
+        }
+        let homes = era.homes();
+        let newest =
+            |place: &BlockPlace| homes.iter().find(|had| had.place.is_same(place)).cloned();
+        let is_rival = |had: &Home| !had.passes_to(home) && !self.aliases.contains(&had.backup);
+        era.places().into_iter().filter_map(newest).filter(is_rival).collect()
+    }
+
+    async fn compare(&mut self, era: u64, former: &BlockPlace) -> Result<Likeness, StoreError> {
+        if let Some((_, known)) = self.compared.iter().find(|(place, _)| place.is_same(former)) {
+            return Ok(*known);
+        }
+        let likeness = compare(self.buckets, era, &self.recorded.place, former).await?;
+        self.compared.push((former.clone(), likeness));
+        Ok(likeness)
+    }
+
+    /// Claims these eras, and those of replaced clusters that will follow them in the metadata.
+    async fn claim(&self, adopted: &[&Era]) -> Result<bool, StoreError> {
+        let homes = Vec::from_iter(adopted.iter().flat_map(|era| era.homes()));
+        let mut names = Vec::from_iter(adopted.iter().map(|era| era.name));
+        for former in &self.recorded.former {
+            if homes.iter().any(|had| had.is_same(&former.home)) {
+                names.extend(&former.eras);
+            }
+        }
+        names.retain(|name| !self.recorded.eras.contains(name));
+        names.sort_unstable();
+        names.dedup();
+        let owners = Vec::from_iter(homes.into_iter().map(|had| had.backup));
+        for name in names {
+            let directory = self.directory(name)?;
+            if directory.exists().await? && !directory.claim(&self.recorded.backup, &owners).await?
+            {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}

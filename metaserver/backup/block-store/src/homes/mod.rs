@@ -1,0 +1,17 @@
+//! What happens to objects when the settings name another address, or a copy of their store.
+//!
+//! - [`Examination`]: finds the eras that a cluster can adopt, with `markers`.
+//! - `original`: reads from a former place what the copy lacks.
+//! - [`count_former`]: counts the objects that stay behind.
+
+mod examination;
+mod leftovers;
+mod markers;
+mod original;
+#[cfg(test)]
+mod tests;
+
+pub use examination::{Examination, Finding};
+pub use leftovers::{Leftovers, count_former};
+pub use markers::compare;
+pub(crate) use original::Originals;

@@ -1,0 +1,138 @@
+//! Decides which backup owns the objects of an era after an address has changed. Pure.
+//!
+//! The new address may lead to the same store, or to a copy. A cluster *adopts* the objects that it
+//! finds there, unless another backup may own these very objects.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Era, Eras};
+use crate::settings::{BlockPlace, Location};
+
+/// Where objects are, and which backup may delete them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Home {
+    /// See [`Location::identify`].
+    pub backup: String,
+    pub place: BlockPlace,
+}
+
+/// The home of an era before an adoption. It is only read, for the objects that a copy lacks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerHome {
+    pub home: Home,
+    /// A marker has shown that the next home is the same store. False does not prove a copy.
+    pub is_alias: bool,
+}
+
+/// Makes eras those of the backup in the settings.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Adoption {
+    /// The [`Home::identity`] that the leader has examined.
+    pub home: String,
+    /// The name of each era, and [`FormerHome::is_alias`].
+    pub eras: Vec<(u64, bool)>,
+}
+
+/// Whether two addresses lead to one store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Likeness {
+    Same,
+    Different,
+    /// The former address does not answer, or its answers contradict each other.
+    Unknown,
+}
+
+impl Home {
+    pub fn identity(&self) -> String {
+        format!("{} of {}", self.place.identity().unwrap_or_default(), self.backup)
+    }
+
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.backup == other.backup && self.place.is_same(&other.place)
+    }
+
+    /// Whether the objects lie in the store of the namespace, under its prefix.
+    fn is_beside_backup(&self) -> bool {
+        self.place.identity().as_ref() == Some(&self.backup)
+    }
+
+    /// Whether the owner of `next` also owns what its place has of this home, whichever store that
+    /// is. Objects beside a backup belong to it: in the original, and in each copy.
+    pub fn passes_to(&self, next: &Self) -> bool {
+        self.backup == next.backup || (self.is_beside_backup() && next.is_beside_backup())
+    }
+
+    /// Completes what a `marker` has shown about the places. If it has shown nothing, only buckets
+    /// with different names count as different.
+    pub fn compare_places(&self, next: &Self, marker: Likeness) -> Likeness {
+        let name = |home: &Self| match home.place.location().ok()? {
+            // An access point of S3 or OSS gives a bucket a second name.
+            Location::S3(at) => Some(at.bucket).filter(|name| !name.ends_with("alias")),
+            Location::Gcs(at) => Some(at.bucket),
+            Location::Azure(at) => Some(format!("{}/{}", at.account, at.container)),
+            Location::Tablestore(_) | Location::Directory(_) => None,
+        };
+        let differs = name(self).zip(name(next)).is_some_and(|(own, other)| own != other);
+        if marker == Likeness::Unknown && differs { Likeness::Different } else { marker }
+    }
+}
+
+impl Era {
+    /// The present home, and then the former ones from the newest on. Of several homes with one
+    /// place, the newest has taken the objects over.
+    pub fn homes(&self) -> Vec<Home> {
+        let present = Home { backup: self.backup.clone(), place: self.place.clone() };
+        [present].into_iter().chain(self.former.iter().map(|own| own.home.clone())).collect()
+    }
+
+    /// The places of [`Self::homes`], each once.
+    pub fn places(&self) -> Vec<&BlockPlace> {
+        let mut places = vec![&self.place];
+        for FormerHome { home, .. } in &self.former {
+            if !places.iter().any(|place| place.is_same(&home.place)) {
+                places.push(&home.place);
+            }
+        }
+        places
+    }
+
+    pub fn move_to(&mut self, next: Home, is_alias: bool) {
+        let home = Home { backup: self.backup.clone(), place: self.place.clone() };
+        self.former.insert(0, FormerHome { home, is_alias });
+        self.former.retain(|former| !former.home.is_same(&next));
+        (self.backup, self.place) = (next.backup, next.place);
+    }
+}
+
+impl Eras {
+    /// The home that the settings name.
+    pub fn home(&self) -> Option<Home> {
+        Some(Home { backup: self.backup.clone(), place: self.configured.clone()? })
+    }
+
+    /// See [`Self::is_own`].
+    pub fn own(&self) -> impl Iterator<Item = &Era> {
+        (0..).zip(&self.all).filter(|(at, _)| self.is_own(*at)).map(|(_, era)| era)
+    }
+
+    /// The eras that are not [`Self::own`].
+    pub fn foreign(&self) -> impl Iterator<Item = &Era> {
+        (0..).zip(&self.all).filter(|(at, _)| !self.is_own(*at)).map(|(_, era)| era)
+    }
+
+    /// These eras without the former homes of the adopted ones. A verification must use this, or
+    /// the original would hide what its copy lacks.
+    pub fn at_home(&self) -> Self {
+        let mut strict = self.clone();
+        for (_, era) in (0..).zip(&mut strict.all).filter(|(at, _)| self.is_own(*at)) {
+            era.former.clear();
+        }
+        strict
+    }
+
+    /// The open era, if there are adopted ones. It takes what only their former homes have.
+    pub fn completing_era(&self) -> Option<u32> {
+        let has_adopted = self.own().any(|era| !era.former.is_empty());
+        self.open_for(&self.all.last()?.cluster).filter(|_| has_adopted)
+    }
+}
