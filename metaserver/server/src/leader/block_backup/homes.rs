@@ -67,7 +67,8 @@ async fn run(member: Member, eras: Eras) {
     let mut compared = Vec::new();
     while !published(&member).may_open_era(&eras, &cluster) {
         // The status of the upload says why the cluster does not own its backup yet.
-        if member.server.backup().upload().is_none_or(|upload| upload.blocks.is_none()) {
+        let recorded = member.server.backup().upload().and_then(|upload| upload.blocks);
+        if recorded.map(|blocks| blocks.home()) != eras.home() {
             sleep(INTERVAL).await;
             continue;
         }
