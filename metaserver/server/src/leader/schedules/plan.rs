@@ -19,6 +19,14 @@ pub struct Made {
     pub time_ms: i64,
 }
 
+/// The restore that has filled the cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct Restore {
+    pub ended_ms: i64,
+    /// The schedule's count in the backup, if the backup has the schedule.
+    pub keep: Option<u32>,
+}
+
 /// A schedule at one cluster time.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan<'a> {
@@ -49,23 +57,28 @@ impl Plan<'_> {
     /// The snapshot to delete. `made` has the oldest first, so only that one can be it.
     ///
     /// The count alone decides, unless the cluster time has jumped since that snapshot. A jump may
-    /// be a wrong clock, which makes a snapshot early. `restored_ms`: when a restore has ended.
+    /// be a wrong clock, which makes a snapshot early.
     pub fn expired<'m>(
         self,
         made: &'m [Made],
         jumps: &TimeJumps,
-        restored_ms: Option<i64>,
+        restore: Option<Restore>,
     ) -> Option<&'m Made> {
         let keep = self.schedule.keep.max(1);
         let (oldest, newer) = made.split_first().filter(|_| made.len() > keep as usize)?;
+        // A schedule creates before it deletes, so more snapshots do not prove a smaller count.
+        let was_larger = |snapshots: usize| match restore {
+            Some(restore) => snapshots > keep as usize && restore.keep.is_none_or(|it| it > keep),
+            None => snapshots > keep as usize + 1,
+        };
+        let restored_ms = restore.map(|restore| restore.ended_ms);
         // A restore of a recent backup is no jump.
         let restored = made.iter().take_while(|own| Some(own.time_ms) <= restored_ms).count();
         // The clock of the former cluster may have been ahead of this one.
         let next_ms = |at: usize| made.get(at + 1).map_or(self.now_ms, |next| next.time_ms);
         let early = (0..made.len()).rfind(|at| made[*at].time_ms > next_ms(*at));
         let restored = early.map_or(restored, |last| restored.max(last + 1));
-        if restored > keep as usize
-            && self.now_ms < jumps.after(made.get(restored)?.time_ms, GRACE_MS)
+        if was_larger(restored) && self.now_ms < jumps.after(made.get(restored)?.time_ms, GRACE_MS)
         {
             return None;
         }
@@ -76,13 +89,12 @@ impl Plan<'_> {
             return Some(oldest);
         }
         let before_jump = newer.iter().take_while(|own| !has_jumped_by(own.time_ms)).count();
-        let end_ms = if before_jump < keep as usize {
+        let end_ms = if was_larger(before_jump + 1) {
+            // The next snapshot shows since when the cluster is writable.
+            jumps.after(newer.get(before_jump)?.time_ms, GRACE_MS)
+        } else {
             let lifetime_ms = self.interval_ms().saturating_mul(keep.into());
             jumps.after(self.period_of(oldest.time_ms), lifetime_ms)
-        } else {
-            // The count was larger before the jump. The next snapshot shows since when the cluster
-            // is writable.
-            jumps.after(newer.get(before_jump)?.time_ms, GRACE_MS)
         };
         (end_ms <= self.now_ms).then_some(oldest)
     }
@@ -113,6 +125,7 @@ mod tests {
         now: i64,
         jumps: Vec<(i64, i64)>,
         restored: Option<i64>,
+        backed_up_keep: Option<u32>,
         made: Vec<Made>,
         deleted: u32,
     }
@@ -120,8 +133,9 @@ mod tests {
     impl Run {
         fn new(keep: u32, now: i64) -> Self {
             let schedule = SnapshotSchedule { path: "/a".into(), interval_seconds: 3600, keep };
-            let (jumps, made) = Default::default();
-            let mut run = Self { schedule, now, jumps, restored: None, made, deleted: 0 };
+            let (jumps, made, backed_up_keep) = Default::default();
+            let mut run =
+                Self { schedule, now, jumps, restored: None, backed_up_keep, made, deleted: 0 };
             run.act();
             run
         }
@@ -136,8 +150,9 @@ mod tests {
                 self.made.push(Made { id, name, time_ms: plan.now_ms });
             }
             assert_eq!(plan.due(&self.made), None);
-            let restored_ms = self.restored.map(|minutes| minutes * 60_000);
-            while let Some(expired) = plan.expired(&self.made, &jumps, restored_ms) {
+            let keep = self.backed_up_keep;
+            let restore = self.restored.map(|minutes| Restore { ended_ms: minutes * 60_000, keep });
+            while let Some(expired) = plan.expired(&self.made, &jumps, restore) {
                 assert_eq!(expired.id, self.deleted);
                 self.made.remove(0);
                 self.deleted += 1;
@@ -233,6 +248,24 @@ mod tests {
     }
 
     #[test]
+    fn a_deletion_that_a_restore_or_a_stop_has_interrupted_does_not_wait_for_a_day() {
+        for (backed_up_keep, jump, deletes) in [
+            (Some(2), 0, true),
+            (Some(2), 10, true),
+            (None, 10, true),
+            (Some(3), 0, false),
+            (Some(3), 10, false),
+        ] {
+            let mut run = Run::new(3, 0);
+            assert_eq!(run.run(2 * HOUR + 1), (3, 0));
+            run.jump(jump);
+            (run.schedule.keep, run.backed_up_keep) = (2, backed_up_keep);
+            run.restored = backed_up_keep.map(|_| run.now);
+            assert_eq!(run.run(1).1, u32::from(deletes), "{backed_up_keep:?} {jump}");
+        }
+    }
+
+    #[test]
     fn snapshots_from_the_future_neither_stop_the_schedule_nor_outlive_newer_ones() {
         let mut run = Run::new(2, 1000 * HOUR);
         run.now = 0;
@@ -254,7 +287,11 @@ mod tests {
             for now_ms in [i64::MIN, -1, i64::MAX] {
                 let plan = Plan { name: "h", schedule: &schedule, now_ms };
                 assert!(plan.due(&[]).is_some());
-                plan.expired(&made, &TimeJumps::default(), Some(0));
+                plan.expired(
+                    &made,
+                    &TimeJumps::default(),
+                    Some(Restore { ended_ms: 0, keep: None }),
+                );
             }
         }
     }

@@ -2,10 +2,11 @@
 
 use metafs_admin_api::ScheduleFailure;
 use metafs_consensus::ProposeError;
+use metafs_namespace::backup::read_restored_settings;
 use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::{Action, Caller, ErrorKind, Failure, FsError, Mutation, Op, RowsError};
 
-use super::plan::{Made, Plan};
+use super::plan::{Made, Plan, Restore};
 use crate::leader::runner::Member;
 
 /// After so many deletions, the other schedules have their turn.
@@ -111,11 +112,10 @@ impl Visit<'_> {
     /// Decides again before each deletion, because users and settings can come in between.
     async fn expire(&self) -> Result<Progress, Error> {
         let (path, schedule) = (self.path(), self.plan.name);
+        let restore = self.restore()?;
         for _ in 0..MAX_DELETIONS {
             let (made, jumps) = (self.made()?, self.member.node.view(|view| view.time_jumps())??);
-            let restore = self.member.node.view(|view| view.restore_state())??;
-            let restored_ms = restore.and_then(|restore| restore.ended_ms);
-            let Some(Made { id, name, .. }) = self.plan.expired(&made, &jumps, restored_ms) else {
+            let Some(Made { id, name, .. }) = self.plan.expired(&made, &jumps, restore) else {
                 return Ok(Progress::Done);
             };
             if !self.member.restrictions()?.allows(Action::Destroy) || !self.is_declared() {
@@ -131,6 +131,15 @@ impl Visit<'_> {
             }
         }
         Ok(Progress::Unfinished)
+    }
+
+    fn restore(&self) -> Result<Option<Restore>, Error> {
+        let node = &self.member.node;
+        let ended_ms = node.view(|view| view.restore_state())??.and_then(|state| state.ended_ms);
+        let settings = node.view(|view| read_restored_settings(view.rows()))??;
+        let former = settings.as_ref().and_then(|all| all.snapshot_schedules.get(self.plan.name));
+        let keep = former.filter(|former| former.path == self.path()).map(|former| former.keep);
+        Ok(ended_ms.map(|ended_ms| Restore { ended_ms, keep }))
     }
 
     /// The snapshots of the schedule, the oldest first.
