@@ -15,7 +15,8 @@ use super::{Scheduling, default_resources};
 pub struct BlockBackup {
     /// Whether the servers upload every finished block while the mode is AsyncUpload. Existing
     /// objects stay and are read in any case. To stop the uploads, set it to false: the operator
-    /// keeps an enabled block backup that disappears from the resource.
+    /// keeps an enabled block backup that disappears from the resource, and a restored cluster
+    /// inherits the one of its backup.
     pub enabled: bool,
 
     /// A bucket for the blocks in Amazon S3, or in a compatible store such as MinIO.
@@ -37,7 +38,8 @@ pub struct BlockBackup {
 
     /// Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no
     /// replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand
-    /// where this applies. With false, the replicas are loaded back. Needs enabled. Default: false.
+    /// where this applies. With false, the replicas are loaded back. Needs enabled. Default: false,
+    /// but a restored cluster inherits tiering, and neither evicts nor loads until this is stated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tiering: Option<bool>,
 

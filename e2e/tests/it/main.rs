@@ -32,6 +32,7 @@ mod observers;
 mod power;
 mod read_leases;
 mod readiness;
+mod restore_command;
 mod samples;
 mod security_problems;
 mod service_accounts;

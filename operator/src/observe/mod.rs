@@ -178,7 +178,7 @@ pub async fn observe(
         external,
         stored_backup,
         settings_generation: settings.generation,
-        pauses_evictions: settings.pauses_evictions(),
+        pauses_evictions: settings::expects_pause(&settings, leader_settings.as_deref()),
         leader_settings,
         ..view
     })

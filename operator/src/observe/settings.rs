@@ -22,3 +22,10 @@ pub async fn observe(admin: &AdminClients, view: &View, sent: &Settings) -> Opti
         }
     }
 }
+
+/// Returns [`View::pauses_evictions`]. A restored cluster pauses the tiering that it has inherited,
+/// and the same settings again would not change that.
+pub fn expects_pause(sent: &Settings, applied: Option<&Settings>) -> bool {
+    let sends_tiering = sent.blocks().is_some_and(|blocks| blocks.tiering);
+    applied.filter(|_| !sends_tiering).unwrap_or(sent).pauses_evictions()
+}

@@ -98,7 +98,12 @@ pub fn status(
     values.extend(upgrade::conditions(cluster, view));
     values.extend(summary.reconciling(&reported).map(|value| (condition_type::RECONCILING, value)));
     values.extend(backup.iter().flat_map(|(_, conditions)| conditions.clone()));
-    values.extend(backup::blocks::backed_up(cluster.backup.as_ref(), has_datanodes, &values));
+    values.extend(backup::blocks::backed_up(
+        cluster.backup.as_ref(),
+        &reported,
+        has_datanodes,
+        &values,
+    ));
     let external = view.external.as_ref().map(|own| external::condition(&cluster.name, own));
     values.extend(external.map(|value| (condition_type::EXTERNAL_READY, value)));
     let workers = view.workers.as_ref().map(workers::condition);

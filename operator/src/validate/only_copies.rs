@@ -4,6 +4,7 @@
 //! the credentials and the identity from the pods.
 
 use metafs_crds::{BlockBackupStatus, MetadataCluster, MetadataClusterSpec, TablestoreMode};
+use metafs_namespace::settings::BackupSettings;
 
 use super::invalid::Invalid;
 use super::{ValidatedCluster, fallback};
@@ -22,6 +23,18 @@ fn confirms(spec: &MetadataClusterSpec, store: &BlockBackupStatus) -> bool {
     let section = spec.backup.as_ref().map_or(&spec.tablestore_times, |backup| &backup.times);
     store.location.is_some()
         && section.blocks.as_ref().is_some_and(|blocks| blocks.leave_store == store.location)
+}
+
+/// Whether the servers of a restored cluster keep their store of blocks, as `next` names none.
+fn inherits_store(
+    resource: &MetadataCluster,
+    last: Option<&BackupSettings>,
+    next: &BackupSettings,
+) -> bool {
+    resource.status.as_ref().is_some_and(|status| status.recovery.is_some())
+        && next.mode != TablestoreMode::Disabled
+        && next.blocks.as_ref().is_none_or(|blocks| blocks.enabled && !blocks.names_store())
+        && last.is_none_or(|last| last.address() == next.address())
 }
 
 /// Whether the pods keep their credentials if the user's Secret, or a key in it, disappears. They
@@ -52,8 +65,11 @@ pub fn check(
             last.generation == cluster.generation || confirms(&last.spec, store)
         });
     // The location does not show the endpoint.
-    let last_place = fallback::last_accepted(resource, config, record)
-        .and_then(|last| last.settings.backup()?.block_place())
+    let last_backup =
+        fallback::last_accepted(resource, config, record).and_then(|last| last.settings.backup());
+    let last_place = last_backup
+        .as_ref()
+        .and_then(BackupSettings::block_place)
         .filter(|place| place.to_string() == *location);
     let stays = cluster.settings.backup().is_some_and(|backup| {
         let continues = backup.mode != TablestoreMode::Disabled
@@ -62,7 +78,7 @@ pub fn check(
                 place.to_string() == *location && last_place.is_none_or(|last| last.is_same(&place))
             });
         // A restored cluster does not upload yet, and may go on in any way.
-        continues || !store.enabled
+        continues || !store.enabled || inherits_store(resource, last_backup.as_ref(), &backup)
     });
     if is_allowed || stays {
         return Ok(());

@@ -8,7 +8,7 @@ use metafs_crds::{MetadataClusterSpec, Permissions, ProxyUser, User};
 use metafs_namespace::Settings;
 use metafs_namespace::principal::check_name;
 use metafs_namespace::settings::{
-    self, Absence, BackupSettings, MAX_INLINE_LIMIT, ROWS, UndeleteSettings,
+    self, Absence, BackupSettings, INHERIT_TIERING, MAX_INLINE_LIMIT, ROWS, UndeleteSettings,
 };
 use serde_json::json;
 
@@ -44,6 +44,10 @@ pub fn of(
         ..from_rows(spec, name, backup.is_some())?
     };
     settings.set_backup(backup);
+    let section = spec.backup.as_ref().map_or(&spec.tablestore_times, |backup| &backup.times);
+    if section.blocks.as_ref().is_some_and(|blocks| blocks.tiering.is_none()) {
+        settings.inherit.push(INHERIT_TIERING.into());
+    }
     // The servers check the settings too. An error here reaches the user sooner.
     settings.check().map_err(|error| Invalid::field("spec", error.to_string()))?;
     Ok(settings)

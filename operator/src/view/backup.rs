@@ -54,6 +54,11 @@ impl<'a> ReportedBackup<'a> {
         self.leader_backup()?.blocks.as_ref()
     }
 
+    /// Whether a restored cluster uploads blocks, which it may do without a field in its spec.
+    pub fn continues_blocks(&self) -> bool {
+        self.recovery().is_some() && self.blocks().is_some_and(|blocks| blocks.enabled)
+    }
+
     /// The verifications, once the leader owns the backup and knows their results.
     pub fn verification(&self) -> Option<&'a BackupVerification> {
         let owns = matches!(self.upload()?.phase, UploadPhase::Backfill | UploadPhase::Tailing);

@@ -10,7 +10,8 @@ use crate::cluster_client::ConnectionOptions;
 use crate::members::MemberChange;
 use crate::output::Output;
 use crate::{
-    backup, certificates, datanodes, events, format, move_in, move_out, token, top, undelete,
+    backup, certificates, datanodes, events, format, move_in, move_out, restore, token, top,
+    undelete,
 };
 
 /// Shows and changes the state of a metafs cluster.
@@ -117,6 +118,11 @@ pub enum Command {
     /// Moves the cluster back to HDFS, without copying its data.
     #[command(subcommand)]
     MoveOut(move_out::Command),
+    /// Restores a backup into empty servers, which stay read-only until `metactl restore open`.
+    ///
+    /// It forms the cluster, takes all settings from the backup, and waits for the end. It only
+    /// reads the store. After an interruption, run it again.
+    Restore(restore::Command),
     /// Shows the state and the progress of a restore from a backup.
     Recovery {
         /// Wait until the restore has ended, and show its progress. Fails if the restore fails.

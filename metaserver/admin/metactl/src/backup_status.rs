@@ -158,7 +158,7 @@ fn format_upload(upload: &UploadStatus) -> String {
     out
 }
 
-fn format_progress(progress: &Progress) -> String {
+pub(super) fn format_progress(progress: &Progress) -> String {
     let Progress { rows_done, rows_total, percent, rows_per_second, eta_seconds } = progress;
     let mut out = format!("{percent}%, {rows_done} of {rows_total} rows");
     if *rows_per_second > 0 {

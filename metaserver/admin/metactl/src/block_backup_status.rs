@@ -7,6 +7,9 @@ use metafs_types::{BlockBackupStatus, ProblemReport};
 use crate::backup_status::format_time;
 use crate::render::counted;
 
+pub const TIERING_PAUSED: &str =
+    "inherited, so it neither evicts nor loads blocks until backup.blocks.tiering is stated";
+
 /// One line about the contents of files; `None` if the namespace itself holds them all.
 pub fn summary(facts: &Facts<'_>) -> Option<String> {
     let backup = facts.best()?.backup.as_ref();
@@ -34,7 +37,8 @@ fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
     };
     let only_in_store = (blocks.only_in_store > 0)
         .then(|| format!("{} only in the store", counted(blocks.only_in_store, "block")));
-    let parts = [Some(state), waiting(blocks).filter(|_| blocks.enabled), only_in_store];
+    let paused = blocks.tiering_paused.then(|| "tiering is paused until it is stated".to_owned());
+    let parts = [Some(state), waiting(blocks).filter(|_| blocks.enabled), only_in_store, paused];
     Vec::from_iter(parts.into_iter().flatten()).join("; ")
 }
 
@@ -86,6 +90,7 @@ fn figures(blocks: &BlockBackupStatus) -> String {
     let former = listed(&blocks.former_directories)
         .map(|all| format!("{} ({all})", HumanBytes(blocks.former_bytes)));
     let tiering = match blocks.tiering {
+        true if blocks.tiering_paused => Some(TIERING_PAUSED.to_owned()),
         true => Some("on".to_owned()),
         false => trees(blocks).map(|_| "off, so WARM and COLD have no effect".to_owned()),
     };

@@ -141,6 +141,11 @@ impl ClusterClient {
         &self.servers
     }
 
+    /// Replaces these addresses.
+    pub(crate) fn with_servers(self, servers: Vec<String>) -> Self {
+        Self { servers, ..self }
+    }
+
     /// Adds the addresses of all members, so that a long wait outlasts the given servers.
     pub(crate) async fn with_all_members(mut self) -> anyhow::Result<Self> {
         for ServerReport { address, .. } in self.all_servers().await? {

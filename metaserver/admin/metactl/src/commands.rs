@@ -5,8 +5,8 @@ use crate::output::{Output, pretty};
 use crate::progress::Progress;
 use crate::{
     backup, backup_status, certificates, checksum, count, credentials, cut_lost, datanodes, events,
-    export, format, formation, log_level, members, move_in, move_out, status, survivors, token,
-    top, undelete, version,
+    export, format, formation, log_level, members, move_in, move_out, restore, status, survivors,
+    token, top, undelete, version,
 };
 
 /// Runs the command and returns its output.
@@ -25,6 +25,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
         Command::Version => return version::show(connection.connect().ok(), commit, output).await,
         Command::Completions { shell } => return completions(shell),
         Command::Backup(command) => return backup::run(connection, command, output).await,
+        Command::Restore(command) => return restore::run(connection, command, output).await,
         Command::MoveIn(command) => return move_in::run(connection, command, output).await,
         Command::IssueCertificate(args) => return output.confirm(certificates::run(args)?),
         Command::Token(args) => return token::run(args).await.map(|()| String::new()),
@@ -84,6 +85,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
         Command::Events(args) => events::run(cluster, args).await.map(|()| String::new()),
         Command::Credentials => credentials::show(&cluster, output).await,
         Command::Backup(_)
+        | Command::Restore(_)
         | Command::MoveIn(_)
         | Command::IssueCertificate(_)
         | Command::Token(_)

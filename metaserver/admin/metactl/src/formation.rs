@@ -7,9 +7,12 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use futures::future::try_join_all;
-use metafs_admin_api::{ErrorCode, Format, InitRequest, NodeId, Phase, Status, VotersRequest};
+use metafs_admin_api::{
+    Client, ClientError, ErrorCode, Format, InitRequest, NodeId, Phase, Status, VotersRequest,
+};
 use metafs_backup::copy::STILL_CHECKING;
 use metafs_namespace::Settings;
+use metafs_namespace::features::INHERITED_BLOCKS;
 
 use crate::backup_status::await_resumed_restore;
 use crate::cluster_client::ClusterClient;
@@ -46,7 +49,7 @@ pub async fn init(
     let mut first_settings = Settings { generation: 1, ..Settings::default() };
     if let Some(path) = settings {
         first_settings.inherit = Settings::backed_up_names().map(Into::into).collect();
-        first_settings = merge(&first_settings, path)?;
+        first_settings = merge(&first_settings, path, false)?;
     }
     let cluster_id = form(cluster, members, first_settings, format).await?;
     Ok(format!("formed cluster {cluster_id} of {}\n", members.join(", ")))
@@ -162,6 +165,17 @@ pub(crate) async fn promote(
     bail!("the new member has not caught up and remains a learner; see `metactl members`")
 }
 
+/// The settings that a change starts from. What follows a restored backup keeps doing so.
+pub(crate) async fn settings_to_change(
+    leader: &Status,
+    client: &Client,
+) -> Result<Settings, ClientError> {
+    match leader.format_version.has(INHERITED_BLOCKS) {
+        true => client.settings_with_unstated().await,
+        false => client.settings_with_inherited().await,
+    }
+}
+
 /// Runs `metactl settings`.
 pub(crate) async fn settings(
     cluster: &ClusterClient,
@@ -173,8 +187,10 @@ pub(crate) async fn settings(
         let current = client.settings().await?;
         return output.show(&current, serde_yaml::to_string(&current)?);
     };
-    let current = client.settings_with_inherited().await?;
-    let mut changed = merge(&current, path)?;
+    let current = settings_to_change(&before, &client).await?;
+    let is_restored = before.backup.as_ref().is_some_and(|backup| backup.recovery.is_some());
+    let mut changed = merge(&current, path, is_restored)?;
+    changed.limit_inherit_to(before.format_version);
     changed.generation = current.generation + 1;
     while let Err(error) = client.put_settings(&changed).await {
         if !error.to_string().contains(STILL_CHECKING) {
@@ -184,7 +200,12 @@ pub(crate) async fn settings(
     }
     let is_left_out = changed.backup().is_some_and(|backup| backup.blocks.is_none());
     if is_left_out && current.backup().is_some_and(|backup| backup.includes_blocks()) {
-        eprintln!("warning: the block backup is off now, because the file has no backup.blocks");
+        let applied = client.settings().await;
+        if applied.is_ok_and(|applied| applied.blocks().is_none()) {
+            eprintln!(
+                "warning: the block backup is off now, because the file has no backup.blocks"
+            );
+        }
     }
     await_resumed_restore(cluster, &before).await?;
     output.confirm(format!("applied settings of generation {}\n", changed.generation))

@@ -25,6 +25,7 @@ mod move_out;
 mod output;
 mod progress;
 mod render;
+mod restore;
 mod settings_file;
 mod status;
 mod survivors;

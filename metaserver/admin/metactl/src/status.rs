@@ -1,5 +1,7 @@
 //! `metactl status`: shows the servers and the problems of the cluster.
 
+use metafs_types::Status;
+
 use crate::cluster_client::ClusterClient;
 use crate::output::{Output, pretty};
 use crate::{backup_status, block_backup_status, health, render};
@@ -11,7 +13,11 @@ pub async fn show(cluster: &ClusterClient, detail: bool, output: Output) -> anyh
     let problems = health::problems(&verdict);
     Ok(match output {
         Output::Table if detail => {
-            backup_status::detail(&servers) + &block_backup_status::detail(&facts) + &problems
+            let url = backup_url(cluster, facts.leader()).await.unwrap_or_default();
+            backup_status::detail(&servers)
+                + &url
+                + &block_backup_status::detail(&facts)
+                + &problems
         }
         Output::Table => render::status(&servers, &facts, &problems),
         Output::Json => {
@@ -20,4 +26,10 @@ pub async fn show(cluster: &ClusterClient, detail: bool, output: Output) -> anyh
             pretty(&all)?
         }
     })
+}
+
+/// The line with the URL for `metactl restore`. Unlike the location, it has endpoint and region.
+async fn backup_url(cluster: &ClusterClient, leader: Option<&Status>) -> Option<String> {
+    let settings = cluster.server(&leader?.own.admin).ok()?.settings().await.ok()?;
+    Some(format!("URL: {}\n", settings.backup()?.url()?))
 }

@@ -77,6 +77,10 @@ pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The runni
 /// The backup contains the settings, and [`crate::Settings::inherit`] takes them from it.
 pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inherit" };
 
+/// The backup contains its own section `backup`; see [`crate::settings::FormerBackup`].
+pub const INHERITED_BLOCKS: Feature =
+    Feature { format: Format::V6, name: "An inherited block backup" };
+
 /// A finished restore can begin again, to load what its backup has gained since.
 pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resumed restore" };
 

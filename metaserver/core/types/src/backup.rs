@@ -333,6 +333,14 @@ pub struct RecoveryStatus {
     pub settings_differences: Option<Vec<SettingDifference>>,
 }
 
+impl RecoveryStatus {
+    /// The eviction delay in the backup, for which inherited tiering has a pause.
+    pub fn backed_up_eviction_delay(&self) -> Option<u32> {
+        let mut all = self.settings_differences.iter().flatten();
+        all.find(|own| own.name == "backup.blocks.evictionDelaySeconds")?.in_backup.parse().ok()
+    }
+}
+
 /// A setting of a restored cluster that is not as in its backup. Long values are cut.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

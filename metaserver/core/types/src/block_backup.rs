@@ -34,6 +34,10 @@ pub struct BlockBackupStatus {
     pub loading_blocks: u64,
     /// Whether objects stand in for the replicas of WARM and COLD files.
     pub tiering: bool,
+    /// Tiering is inherited or kept, and neither evicts nor loads blocks until it is stated.
+    pub tiering_paused: bool,
+    /// The restored backup had a block backup, for which this cluster has no store of its own.
+    pub lacks_store: bool,
     /// The oldest trees whose own policy is WARM or COLD, also without `tiering`.
     pub tiered_trees: Vec<TieredTree>,
     /// The number of all such trees.

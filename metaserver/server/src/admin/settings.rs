@@ -7,7 +7,8 @@ use axum::body::Bytes;
 use axum::extract::{RawQuery, State};
 use metafs_admin_api::{BlockBackupStatus, Done, ErrorCode};
 use metafs_namespace::backup::read_restored_settings;
-use metafs_namespace::settings::BackupMode;
+use metafs_namespace::features::INHERITED_BLOCKS;
+use metafs_namespace::settings::{BackupMode, is_part_of_backup};
 use metafs_namespace::{Op, Settings};
 use tokio::time::{Instant, timeout_at};
 
@@ -20,6 +21,7 @@ const RESTORE_WAIT: Duration = Duration::from_secs(3);
 /// `GET /v1/settings`: the settings that this server has applied.
 ///
 /// With `?inherited`, a restored cluster that is read-only lists the unstated ones in `inherit`.
+/// `?unstated` also lists the parts of `backup`, which `metactl` of 0.3.0 rejects.
 /// With `?notes`, `authenticates` is true if these settings or the restored ones note it.
 pub async fn get(
     State(admin): State<AdminState>,
@@ -39,13 +41,16 @@ pub async fn get(
         authenticates = settings.authenticates.max(restored.and_then(|own| own.authenticates));
     }
     let mut settings = Settings { authenticates, ..Settings::clone(&settings) };
-    if query.as_deref() == Some("inherited") {
+    if matches!(query.as_deref(), Some("inherited" | "unstated")) {
         let read = admin
             .node()?
             .view(|view| (view.tablestore_mode(), read_restored_settings(view.rows())));
         if let Ok((Ok(BackupMode::Recovery), Ok(Some(restored)))) = read {
             settings.inherit = restored.inherit;
         }
+    }
+    if query.as_deref() != Some("unstated") {
+        settings.inherit.retain(|name| !is_part_of_backup(name));
     }
     Ok(Json(settings))
 }
@@ -79,9 +84,17 @@ fn check_leaving(
 
 /// `PUT /v1/settings`.
 pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
-    let settings: Settings = parse(&body)?;
-    check(&settings)?;
+    let stated: Settings = parse(&body)?;
+    check(&stated)?;
     let node = admin.node()?;
+    let has_restore = matches!(node.view(|view| view.restore_state()), Ok(Ok(Some(_))));
+    if has_restore {
+        // A new leader must know how the restore has ended.
+        node.read().await?;
+    }
+    let Ok(Ok(settings)) = node.view(|view| view.with_inherited_blocks(&stated)) else {
+        return Err(AdminError::new(ErrorCode::Unavailable, "the store cannot be read"));
+    };
     let conflict = |message| AdminError::new(ErrorCode::Conflict, message);
     if let Some(location) = node.settings().and_then(|present| present.store_left_by(&settings)) {
         node.read().await?;
@@ -91,18 +104,16 @@ pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Do
         check_leaving(&location, &blocks.unwrap_or_default(), is_counted).map_err(conflict)?;
     }
     let (deadline, mut resumption) = (Instant::now() + RESTORE_WAIT, None);
-    if let Some(present) = node.settings()
-        && matches!(node.view(|view| view.restore_state()), Ok(Ok(Some(_))))
-    {
+    if let Some(present) = node.settings().filter(|_| has_restore) {
         check_target_time(&present, &settings).map_err(conflict)?;
-        // A new leader must know how the restore has ended.
-        node.read().await?;
         let prepared = prepare_opening(&admin.server, node, &settings).await;
         resumption = prepared.map_err(|error| conflict(error.to_string()))?;
     }
     // A server that has just started must know the teams' directories before their owners change.
     admin.server.team_directories().refresh(node);
-    let set = Op::SetSettings(Box::new(settings));
+    // Where it can, the state machine inherits, because a restore may end before this entry.
+    let proposed = if node.format().has(INHERITED_BLOCKS) { stated } else { settings };
+    let set = Op::SetSettings(Box::new(proposed));
     let Some(resumption) = resumption else { return admin.propose(set).await };
     let Json(_) = admin.propose(resumption).await?;
     let done = admin.propose(set).await?;

@@ -34,6 +34,8 @@ struct Recorded {
     open_files: u64,
     drain_started_ms: Option<i64>,
     is_tiering: bool,
+    pauses_evictions: bool,
+    lacks_store: bool,
     trees: Vec<TieredTree>,
     tree_count: u64,
 }
@@ -44,7 +46,12 @@ fn read(view: &CommittedView<'_>) -> Result<Recorded, RowsError> {
         path: format!("{path:.MAX_PATH$}"),
         policy: tier.name().into(),
     });
+    let section = view.settings().and_then(|all| all.backup());
+    let sections =
+        view.restored_backup()?.zip(section.filter(|own| own.mode != BackupMode::Disabled));
     Ok(Recorded {
+        lacks_store: sections.is_some_and(|(former, own)| former.lacks_store_in(&own)),
+        pauses_evictions: view.settings().is_some_and(|all| all.pauses_evictions()),
         trees: trees.collect(),
         tree_count,
         is_tiering: view.settings().is_some_and(|all| all.tiers_blocks()),
@@ -146,6 +153,8 @@ fn combine(
         lag_ms: u64::try_from(lag.as_millis()).unwrap_or(u64::MAX),
         open_files: recorded.open_files,
         tiering: recorded.is_tiering,
+        tiering_paused: recorded.is_tiering && recorded.pauses_evictions,
+        lacks_store: recorded.lacks_store,
         tiered_trees: recorded.trees.clone(),
         tiered_tree_count: recorded.tree_count,
         verified_ms: verification.verified_ms,

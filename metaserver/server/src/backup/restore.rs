@@ -19,6 +19,7 @@ use metafs_format::{Format, form};
 use metafs_namespace::Op;
 use metafs_namespace::backup::{RestorePhase, RestoreState};
 use metafs_namespace::command::{RestoreAction, RestoreStep};
+use metafs_namespace::features::INHERITED_BLOCKS;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Mutex;
 
@@ -105,6 +106,23 @@ impl ReplicaSink {
     fn restore_state(&self) -> Result<Option<RestoreState>, ReplicaError> {
         let read = self.replica.node.view(|view| view.restore_state());
         read.and_then(|read| read).map_err(unreadable)
+    }
+
+    /// Gives the settings the block backup of the loaded rows, if the format has no rule for that.
+    ///
+    /// New settings start the task again, which then continues as under a new leader.
+    async fn inherit_blocks(&self) -> Result<(), ReplicaError> {
+        let node = &self.replica.node;
+        let is_resumed = self.restore_state()?.is_some_and(|restore| restore.is_resumed());
+        if is_resumed || node.format().has(INHERITED_BLOCKS) {
+            return Ok(());
+        }
+        let read = node.view(|view| view.settings_after_restore());
+        let complete = read.and_then(|read| read).map_err(unreadable)?;
+        if node.settings().is_none_or(|present| present.backup == complete.backup) {
+            return Ok(());
+        }
+        self.replica.propose(Op::SetSettings(Box::new(complete))).await
     }
 
     /// Adds a step to the pipeline.
@@ -232,6 +250,9 @@ impl Sink for ReplicaSink {
     }
 
     async fn end(&self, outcome: Result<(), String>) -> Result<(), ReplicaError> {
+        if outcome.is_ok() {
+            self.inherit_blocks().await?;
+        }
         let mut pipeline = self.pipeline.lock().await;
         let action = match (outcome, &pipeline.checkpoint) {
             (Ok(()), Some(checkpoint)) => {

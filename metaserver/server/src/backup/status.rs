@@ -170,7 +170,10 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
     let read_restored =
         || node.view(|view| backup::read_restored_settings(view.rows()).ok()?).ok()?;
     let restored = has_restore.then(read_restored).flatten();
-    let differences = restored.map(|restored| settings_differences::between(&restored, &settings));
+    let differences = restored.and_then(|restored| {
+        let former = node.view(|view| view.restored_backup()).flatten().ok()?;
+        Some(settings_differences::between(&restored, former.as_ref(), &settings))
+    });
     let restore_waits = restoring.as_ref().is_some_and(|live| live.owner.is_some());
     let reported = BackupStatus {
         blocks: objects,

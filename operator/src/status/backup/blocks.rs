@@ -24,7 +24,7 @@ pub const TRANSFER_FAILED: &str = "BlockTransferFailed";
 
 /// Returns the condition Synced of a cluster whose namespace is backed up.
 pub fn synced(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> ConditionValue {
-    let message = if inputs.backup.settings.includes_blocks() {
+    let message = if inputs.backup.settings.includes_blocks() || reported.continues_blocks() {
         if let Some(unsynced) = why_unsynced(reported, inputs) {
             return unsynced;
         }
@@ -76,10 +76,12 @@ fn why_unsynced(
 /// Returns the condition BlocksBackedUp. `others` includes Synced if a backup is declared.
 pub fn backed_up(
     declared: Option<&ValidatedBackup>,
+    reported: &ReportedBackup<'_>,
     has_datanodes: bool,
     others: &[(&str, ConditionValue)],
 ) -> Option<(&'static str, ConditionValue)> {
-    let value = if declared.is_some_and(|backup| backup.settings.includes_blocks()) {
+    let is_declared = declared.is_some_and(|backup| backup.settings.includes_blocks());
+    let value = if is_declared || reported.continues_blocks() {
         // Objects are of no use without the namespace that names them.
         others.iter().find(|(type_, _)| *type_ == condition::SYNCED)?.1.clone()
     } else {

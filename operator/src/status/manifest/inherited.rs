@@ -3,7 +3,7 @@
 //! Only the leader knows them. While it does not tell, the `last` warning about a field stays.
 
 use metafs_admin_api::verdict::{Problem, Reason};
-use metafs_crds::TablestoreMode;
+use metafs_crds::{BlockBackup, TablestoreMode};
 use metafs_namespace::settings::ROWS;
 use serde_json::{Value, json};
 
@@ -39,6 +39,47 @@ pub fn settings(cluster: &ValidatedCluster, view: &View, last: &[Problem]) -> Ve
         }
     });
     problems.collect()
+}
+
+/// The block backup, its store or its tiering, if a restored cluster has inherited them.
+pub fn blocks(cluster: &ValidatedCluster, view: &View, last: &[Problem]) -> Option<Problem> {
+    let backup =
+        cluster.backup.as_ref().filter(|own| own.settings.mode != TablestoreMode::Disabled)?;
+    let path = format!("{}.blocks", backup.form.section());
+    let start = format!("spec.{path} of the restored backup");
+    let Some(applied) = &view.leader_settings else {
+        return last.iter().find(|problem| problem.text.starts_with(&start)).cloned();
+    };
+    let recovery = ReportedBackup::new(view).recovery()?;
+    let applied = applied.blocks().filter(|blocks| blocks.enabled)?;
+    let is_stated = backup.settings.blocks.as_ref().is_some_and(|stated| {
+        stated.tiering == applied.tiering && stated.names_store() == applied.names_store()
+    });
+    if is_stated {
+        return None;
+    }
+    // The resource has the same names, and lacks only what the operator derives.
+    let mut confirmed: BlockBackup = serde_json::from_value(json!(applied)).ok()?;
+    let mut remark = "";
+    if applied.pauses_evictions() {
+        let stated = backup.settings.blocks.as_ref().and_then(|own| own.eviction_delay_seconds);
+        confirmed.eviction_delay_seconds = stated.or(recovery.backed_up_eviction_delay());
+        remark = " Tiering neither evicts nor loads blocks until you state it.";
+    }
+    // The block backup cannot end before the replicas are back.
+    let (field, ending) = match applied.tiering {
+        true => ("tiering", "end tiering and load all COLD blocks"),
+        false => ("enabled", "end it"),
+    };
+    let mut ended = json!(confirmed);
+    ended[field] = json!(false);
+    let text = format!(
+        "{start} is in force where the manifest omits it.{remark} To confirm it, add {}. To \
+         {ending}, add {}.",
+        stating(&path, &json!(confirmed)),
+        stating(&path, &ended)
+    );
+    Some(Problem::new(Reason::NotInManifest, &text))
 }
 
 /// The retentions that the backup remembers from an earlier manifest, or from its former owner.

@@ -33,6 +33,7 @@ pub fn problems(
     }
     let mut problems = kept::problems(cluster, view);
     problems.extend(inherited::settings(cluster, view, &last));
+    problems.extend(inherited::blocks(cluster, view, &last));
     problems.extend(inherited::retentions(cluster, view, &last));
     problems.extend(authentication::problem(cluster, view, &last));
     problems.extend(missing_mode(cluster));

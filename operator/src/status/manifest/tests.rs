@@ -2,7 +2,7 @@
 
 use k8s_openapi::jiff::Timestamp;
 use metafs_admin_api::{Format, RecoveryState, Retentions, UploadPhase};
-use metafs_namespace::settings::{Absence, ROWS, Settings, kept_fields};
+use metafs_namespace::settings::{Absence, INHERIT_TIERING, ROWS, Settings, kept_fields};
 use serde_json::Value;
 
 use super::*;
@@ -166,6 +166,24 @@ fn each_inherited_setting_is_a_warning_until_it_is_stated() {
     let silent = View { leader_settings: None, ..view };
     assert_eq!(problems(&cluster, &silent, Some(&before)).len(), warnings.len());
     assert!(problems(&confirmed, &silent, Some(&before)).is_empty());
+}
+
+#[test]
+fn an_inherited_block_backup_is_a_warning_until_it_is_stated() {
+    let former = "spec: {backup: {blocks: {enabled: true, tiering: true, s3: {bucket: c}}}}";
+    let view = restored_with(reverted(S3, former).settings);
+    let partial = "spec: {backup: {blocks: {enabled: true}}}";
+    for manifest in [EMPTY, partial] {
+        let cluster = apply(None, &[S3, manifest]);
+        let omits = |format| cluster.settings_at(format).0.inherits(INHERIT_TIERING);
+        assert_eq!([omits(Format::V5), omits(Format::V6)], [false, manifest == partial]);
+        let [confirmed, ended] =
+            advice(&cluster, &view).remove(0).map(|yaml| apply(None, &[S3, yaml.as_str()]));
+        assert_eq!(confirmed.settings, apply(None, &[S3, former]).settings);
+        assert!(!ended.settings.tiers_blocks() && !ended.settings.inherits(INHERIT_TIERING));
+        assert_eq!(confirmed.settings.store_left_by(&ended.settings), None);
+        assert!(advice(&confirmed, &restored_with(confirmed.settings.clone())).is_empty());
+    }
 }
 
 #[test]

@@ -2,26 +2,21 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, Error, bail, ensure};
+use anyhow::{Context as _, Error, ensure};
 use clap::Args;
 use metafs_backup::objects::Name;
 use metafs_backup_stores::{AnyStore, Stores};
-use metafs_namespace::settings::{
-    AzureLocation, DirectoryLocation, GcsLocation, Identity, Location, S3Location,
-    TablestoreLocation,
-};
+use metafs_namespace::settings::{BackupUrl, Identity, Location, TablestoreLocation, URL_FORMS};
 
 use crate::cluster_client::ConnectionOptions;
-
-const URLS: &str = "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azure://ACCOUNT/CONTAINER/PREFIX, \
-                    tablestore://INSTANCE/PREFIX or file:///DIRECTORY/PREFIX";
 
 /// Options that locate the backups.
 #[derive(Args, Debug, Default, PartialEq, Eq)]
 #[command(next_help_heading = "Options of the store")]
 pub struct StoreOptions {
     #[arg(long, global = true, value_name = "URL")]
-    #[arg(help = format!("{URLS}. The default is the backup of the cluster"))]
+    #[arg(help = format!("{URL_FORMS}, with parameters such as ?endpoint=URL&region=NAME. \
+                          The default is the backup of the cluster"))]
     store: Option<String>,
     /// Prefix of the backup, if --store does not have it.
     #[arg(long, global = true, visible_alias = "table-prefix")]
@@ -79,7 +74,49 @@ impl Located {
     }
 }
 
+/// A backup that the user has named for the servers. This machine may be unable to reach it.
+pub struct Named {
+    pub location: Location,
+    pub prefix: String,
+    /// The option `--credentials`.
+    pub credentials: Option<PathBuf>,
+}
+
 impl StoreOptions {
+    /// Takes the URL that a command has as an argument, in place of `--store`.
+    pub fn with_url(self, url: Option<String>) -> anyhow::Result<Self> {
+        ensure!(url.is_none() || self.store.is_none(), "pass the URL or --store, not both");
+        Ok(Self { store: url.or(self.store), ..self })
+    }
+
+    /// Reads the location of one backup. It calls neither the cluster nor the store.
+    pub fn name_one(mut self) -> anyhow::Result<Named> {
+        self.split_directory(|_| true)?;
+        let url =
+            self.store.as_deref().with_context(|| format!("pass the backup's URL: {URL_FORMS}"))?;
+        let (mut location, in_url) = parse_url(url)?;
+        self.apply_to(&mut location)?;
+        let prefix = self.checked_prefix(&location, in_url)?;
+        let prefix =
+            prefix.context("the URL lacks the prefix; `metactl backup list URL` shows them")?;
+        Ok(Named { location, prefix, credentials: self.credentials })
+    }
+
+    /// Checks the location too.
+    fn checked_prefix(
+        &self,
+        location: &Location,
+        in_url: Option<String>,
+    ) -> anyhow::Result<Option<String>> {
+        ensure!(in_url.is_none() || self.prefix.is_none(), "the URL has a prefix: omit --prefix");
+        location.check().map_err(Error::msg)?;
+        let prefix = self.prefix.clone().or(in_url);
+        if let Some(prefix) = &prefix {
+            location.check_prefix("the prefix", prefix).map_err(Error::msg)?;
+        }
+        Ok(prefix)
+    }
+
     /// Finds the store. It asks the cluster only if the options name none.
     pub async fn locate(mut self, connection: &ConnectionOptions) -> anyhow::Result<Located> {
         self.split_directory(|path| path.join(Name::Marker.to_string()).exists())?;
@@ -94,13 +131,8 @@ impl StoreOptions {
             )?;
             (location, None, Some(prefix))
         };
-        ensure!(in_url.is_none() || self.prefix.is_none(), "--store has a prefix: omit --prefix");
         let (needs_keys, identity) = (self.apply_to(&mut location)?, self.identity());
-        location.check().map_err(Error::msg)?;
-        let prefix = self.prefix.or(in_url);
-        if let Some(prefix) = &prefix {
-            location.check_prefix("the prefix", prefix).map_err(Error::msg)?;
-        }
+        let prefix = self.checked_prefix(&location, in_url)?;
         let credentials =
             self.credentials.or_else(|| connection.server_config().ok()?.tablestore_credentials);
         ensure!(
@@ -136,7 +168,8 @@ impl StoreOptions {
             && is_backup(directory.path.as_ref())
             && let Some((parent, name)) = directory.path.trim_end_matches('/').rsplit_once('/')
         {
-            (self.store, self.prefix) = (Some(format!("{parent}/")), Some(name.to_owned()));
+            let parent = if parent.is_empty() { "/" } else { parent };
+            (self.store, self.prefix) = (Some(parent.to_owned()), Some(name.to_owned()));
         }
         Ok(())
     }
@@ -175,44 +208,7 @@ async fn of_cluster(connection: &ConnectionOptions) -> anyhow::Result<(Location,
     Ok((backup.location().map_err(Error::msg)?, backup.prefix))
 }
 
-/// Reads a store and a prefix, as the status of a cluster shows them.
 fn parse_url(url: &str) -> anyhow::Result<(Location, Option<String>)> {
-    let (scheme, path) = url.split_once("://").unwrap_or(("file", url));
-    let mut names = path.trim_end_matches('/').split('/');
-    let mut name = || names.next().unwrap_or_default().to_owned();
-    let location = match scheme {
-        "file" if path.starts_with('/') => {
-            return Ok((Location::Directory(DirectoryLocation { path: path.into() }), None));
-        }
-        _ if path.contains(['@', '?']) => bail!("--store takes no keys: pass --credentials"),
-        "s3" | "s3a" => Location::S3(S3Location { bucket: name(), ..Default::default() }),
-        "gs" => Location::Gcs(GcsLocation { bucket: name(), ..Default::default() }),
-        "azure" => {
-            let (account, container) = (name(), name());
-            Location::Azure(AzureLocation { account, container, ..Default::default() })
-        }
-        "tablestore" => {
-            Location::Tablestore(TablestoreLocation { instance: name(), ..Default::default() })
-        }
-        _ => bail!("--store must be {URLS}"),
-    };
-    Ok((location, Some(Vec::from_iter(names).join("/")).filter(|prefix| !prefix.is_empty())))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_store_is_read_as_the_status_shows_it() {
-        for store in ["s3://b", "gs://b", "azure://a/c", "tablestore://i"] {
-            let (location, prefix) = parse_url(&format!("{store}/x/y/")).unwrap();
-            assert_eq!((&*location.to_string(), prefix.as_deref()), (store, Some("x/y")));
-            assert_eq!(parse_url(store).unwrap(), (location, None));
-        }
-        assert_eq!(parse_url("/a/b").unwrap().0.to_string(), "file:///a/b");
-        for wrong in ["bucket", "https://host/b", "s3://id:secret@b", "azure://a/c?sig=secret"] {
-            assert!(!parse_url(wrong).unwrap_err().to_string().contains("secret"));
-        }
-    }
+    let BackupUrl { location, prefix } = url.parse::<BackupUrl>().map_err(Error::msg)?;
+    Ok((location, prefix))
 }

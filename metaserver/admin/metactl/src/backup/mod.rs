@@ -19,7 +19,8 @@ use clap::{Args, Subcommand};
 
 use crate::cluster_client::ConnectionOptions;
 use crate::output::Output;
-use locate::StoreOptions;
+pub use contents::read_outline;
+pub use locate::{Named, StoreOptions};
 use manage::BackupSelector;
 use read::Scratch;
 
@@ -27,6 +28,8 @@ use read::Scratch;
 enum Action {
     /// Lists all backups in the store, including replaced ones that are still kept.
     List {
+        /// The store or the backup, as for --store. The default is that of the cluster.
+        url: Option<String>,
         /// Read the journal, so that the restorable times end before a damaged batch. Show these
         /// times for Tablestore too.
         #[arg(long)]
@@ -37,6 +40,8 @@ enum Action {
     /// It needs only read access, and does not disturb the cluster that writes the backup. Only
     /// --on-leader also verifies the objects of the block backup.
     Verify {
+        /// The backup, as for --store. The default is that of the cluster.
+        url: Option<String>,
         /// Let the leader verify its backup, and wait. It records the result, and repairs damage.
         #[arg(long)]
         on_leader: bool,
@@ -91,8 +96,14 @@ pub async fn run(
     output: Output,
 ) -> anyhow::Result<String> {
     let Command { store, action } = command;
+    let store = match &action {
+        Action::List { url, .. } | Action::Verify { url, .. } => store.with_url(url.clone())?,
+        _ => store,
+    };
     match action {
-        Action::List { wide } => list::run(&store.locate(&connection).await?, wide, output).await,
+        Action::List { wide, .. } => {
+            list::run(&store.locate(&connection).await?, wide, output).await
+        }
         Action::Verify { on_leader: true, .. } => {
             anyhow::ensure!(
                 store == StoreOptions::default(),
@@ -100,7 +111,7 @@ pub async fn run(
             );
             on_leader::verify(&connection.connect()?, output).await
         }
-        Action::Verify { on_leader: false, scratch } => {
+        Action::Verify { on_leader: false, scratch, .. } => {
             let store = store.open(&connection).await?;
             read::verify(&store, scratch.directory(&connection)?, output).await
         }

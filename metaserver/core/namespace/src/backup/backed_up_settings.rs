@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use crate::backup::admission::Admission;
-use crate::backup::{self, RestorePhase};
+use crate::backup::{self, RestorePhase, inherited_blocks};
 use crate::batch::Batch;
 use crate::error::RowsError;
-use crate::features::SETTINGS_IN_BACKUP;
+use crate::features::{INHERITED_BLOCKS, SETTINGS_IN_BACKUP};
 use crate::keys::{self, BACKED_UP_SETTINGS_KEY, RESTORED_SETTINGS_KEY};
 use crate::path::resolve::Tree as _;
 use crate::rows::Rows;
@@ -26,10 +26,22 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             (self.settings, self.settings_changed) = (Some(Arc::new(settings)), true);
         }
-        match self.overlay.raw(BACKED_UP_SETTINGS_KEY)? {
-            None => Ok(()),
-            restored => self.overlay.set_raw(RESTORED_SETTINGS_KEY, restored),
+        if let Some(restored) = self.overlay.raw(BACKED_UP_SETTINGS_KEY)? {
+            self.overlay.set_raw(RESTORED_SETTINGS_KEY, Some(restored))?;
         }
+        let format = self.state.format;
+        if let Some(present) = self.settings.clone().filter(|_| format.has(INHERITED_BLOCKS)) {
+            let complete = inherited_blocks::from_backup(self, &present, format)?;
+            (self.settings, self.settings_changed) = (Some(Arc::new(complete)), true);
+        }
+        Ok(())
+    }
+
+    /// Returns the `next` settings with the block backup that a restored cluster keeps.
+    pub(crate) fn inherit_blocks(&mut self, next: &Settings) -> Result<Settings, RowsError> {
+        let (admission, format) = (self.state.admission, self.state.format);
+        let present = self.settings.clone().filter(|_| format.has(INHERITED_BLOCKS));
+        inherited_blocks::replacing(self, present.as_deref(), next, admission, format)
     }
 
     /// Raises an inherited retention to that of the kept trees. Only a stated one may shorten it.
@@ -76,7 +88,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if is_recovery || awaits_restore {
             return Ok(());
         }
-        let part = settings.backup_mode().map(|_| settings.backed_up(restored.as_ref()));
+        let format = self.state.format;
+        let part = settings.backup_mode().map(|_| settings.backed_up(restored.as_ref(), format));
         let row = part.map(|part| keys::encode(&part)).transpose()?;
         // A larger row would stop the whole backup.
         let row = row.filter(|row| row.len() <= MAX_INLINE_LIMIT as usize);

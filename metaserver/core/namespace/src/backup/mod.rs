@@ -4,6 +4,7 @@
 
 pub mod admission;
 mod backed_up_settings;
+mod inherited_blocks;
 mod ops;
 
 use bytes::Bytes;

@@ -361,12 +361,12 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// Applies new settings. The first ones also create the root directory.
     fn set_settings(&mut self, settings: &Settings) -> Result<Reply, Failure> {
         if !self.in_format_1 {
-            settings.check()?;
+            settings.check_at(self.state.format)?;
         }
         // The admin API hides this note, so a caller that changes another setting omits it.
         let noted = self.settings.as_ref().and_then(|present| present.authenticates);
         let authenticates = settings.authenticates.or(noted);
-        let settings = &Settings { authenticates, ..settings.clone() };
+        let settings = &Settings { authenticates, ..self.inherit_blocks(settings)? };
         match &self.settings {
             Some(present) if settings.generation < present.generation => return Ok(Reply::Done),
             Some(present) if **present == *settings => return Ok(Reply::Done),

@@ -54,6 +54,10 @@ impl BlockBackupSettings {
             self.eviction_delay_seconds = Some(ENDLESS_DELAY);
         }
     }
+
+    pub fn pauses_evictions(&self) -> bool {
+        self.eviction_delay_seconds == Some(ENDLESS_DELAY)
+    }
 }
 
 impl Settings {
@@ -69,7 +73,7 @@ impl Settings {
 
     /// See [`BlockBackupSettings::pause_evictions`].
     pub fn pauses_evictions(&self) -> bool {
-        self.blocks().is_some_and(|blocks| blocks.eviction_delay_seconds == Some(ENDLESS_DELAY))
+        self.blocks().is_some_and(BlockBackupSettings::pauses_evictions)
     }
 
     /// The backup and the place of the objects that these settings keep up.

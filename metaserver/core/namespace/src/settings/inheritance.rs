@@ -2,8 +2,8 @@
 
 use metafs_format::Format;
 
-use super::{ROWS, Row, Settings};
-use crate::features::SETTINGS_IN_BACKUP;
+use super::{ROWS, Row, Settings, is_part_of_backup};
+use crate::features::{INHERITED_BLOCKS, SETTINGS_IN_BACKUP};
 
 fn backed_up_rows() -> impl Iterator<Item = &'static Row> {
     ROWS.iter().filter(|row| row.is_backed_up())
@@ -19,10 +19,12 @@ impl Settings {
     ///
     /// The note of authentication in the `restored` settings is passed on. Otherwise a cluster that
     /// is open by mistake would hide that mistake from the next restore.
-    pub(crate) fn backed_up(&self, restored: Option<&Self>) -> Self {
+    pub(crate) fn backed_up(&self, restored: Option<&Self>, format: Format) -> Self {
         let is_secure = |settings: &Self| settings.authenticates == Some(true);
         let authenticates = (is_secure(self) || restored.is_some_and(is_secure)).then_some(true);
-        let mut part = Self { authenticates, ..Self::default() };
+        let section = self.backup().filter(|_| format.has(INHERITED_BLOCKS));
+        let backup = section.and_then(|section| section.backed_up());
+        let mut part = Self { authenticates, backup, ..Self::default() };
         backed_up_rows().for_each(|row| (row.copy)(&mut part, self));
         part
     }
@@ -45,6 +47,18 @@ impl Settings {
     pub fn limit_inherit_to(&mut self, format: Format) {
         let is_newer = |name: &str| ROWS.iter().any(|row| row.name == name && row.format > format);
         self.inherit.retain(|name| format.has(SETTINGS_IN_BACKUP) && !is_newer(name));
+        self.inherit.retain(|name| format.has(INHERITED_BLOCKS) || !is_part_of_backup(name));
+    }
+
+    pub(super) fn check_inherit(&self, format: Format) -> Result<(), String> {
+        let is_known = |name: &str| {
+            Self::backed_up_names().any(|known| known == name)
+                || (format.has(INHERITED_BLOCKS) && is_part_of_backup(name))
+        };
+        match self.inherit.iter().find(|name| !is_known(name)) {
+            Some(name) => Err(format!("inherit has {name:?}, which is no setting of a backup")),
+            None => Ok(()),
+        }
     }
 
     /// Whether a restore replaces this setting by that of the backup.

@@ -7,6 +7,7 @@ mod backup;
 mod block_backup;
 mod datanodes;
 mod events;
+mod former_backup;
 mod hours;
 mod inheritance;
 mod kept;
@@ -19,6 +20,7 @@ mod tablestore;
 mod teams;
 #[cfg(test)]
 mod tests;
+mod url;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -35,6 +37,9 @@ pub use backup::{BackupMode, BackupSettings};
 pub use block_backup::{BlockBackupSettings, BlockPlace, MIN_BANDWIDTH};
 pub use datanodes::{BALANCER_USER, DatanodeSettings, HostSettings, Service};
 pub use events::{EventSettings, MIN_EVENT_BYTES};
+pub use former_backup::{
+    FormerBackup, INHERIT_BLOCKS, INHERIT_OPTIONS, INHERIT_TIERING, is_part_of_backup,
+};
 pub use hours::Hours;
 pub use kept::{Keeps, KeptField, kept_fields};
 pub use location::{
@@ -48,6 +53,7 @@ pub use rows::{ROWS, Rows, Settings};
 pub use schedules::{MAX_INTERVAL_SECONDS, MAX_KEEP, MAX_SCHEDULES, SnapshotSchedule};
 pub use tablestore::{ExistingBackup, OnRecovered, Tablestore, TablestoreMode};
 pub use teams::{MAX_TEAMS, Team, check_account};
+pub use url::{BackupUrl, URL_FORMS};
 
 /// Largest valid [`Settings::inline_limit`], bytes.
 pub const MAX_INLINE_LIMIT: u32 = 1 << 20;
@@ -79,6 +85,11 @@ impl Settings {
     /// # Errors
     /// IllegalArgument; the message names the field.
     pub fn check(&self) -> Result<(), FsError> {
+        self.check_at(Format::NEWEST)
+    }
+
+    /// Like [`Self::check`], by the rules of this format.
+    pub(crate) fn check_at(&self, format: Format) -> Result<(), FsError> {
         let invalid = |message: String| Err(FsError::new(ErrorKind::IllegalArgument, message));
         if self.inline_limit > MAX_INLINE_LIMIT {
             return invalid(format!(
@@ -114,10 +125,7 @@ impl Settings {
         self.check_schedules()
             .or_else(|(field, why)| invalid(format!("{field} is invalid: {why}")))?;
         self.events.iter().try_for_each(EventSettings::check).or_else(invalid)?;
-        let is_unknown = |name: &&String| Self::backed_up_names().all(|known| known != *name);
-        if let Some(name) = self.inherit.iter().find(is_unknown) {
-            return invalid(format!("inherit has {name:?}, which is no setting of a backup"));
-        }
+        self.check_inherit(format).or_else(invalid)?;
         match (&self.tablestore, &self.backup) {
             (None, None) => Ok(()),
             (Some(tablestore), None) => tablestore.check().or_else(invalid),

@@ -14,6 +14,7 @@ mod formats;
 mod fs;
 mod given_up;
 mod hidden_names;
+mod inherited_blocks;
 mod inode_ids;
 mod inode_paths;
 mod limits;

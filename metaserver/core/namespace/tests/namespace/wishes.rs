@@ -39,7 +39,7 @@ fn source(format: Format) -> Fs {
     fs
 }
 
-fn load(fs: &mut Fs, source: &Fs) {
+pub fn load(fs: &mut Fs, source: &Fs) {
     let (rows, totals) = backup(source);
     step(fs, 0, RestoreAction::Begin { afresh: true }).unwrap();
     step(fs, 1, RestoreAction::Fresh(rows)).unwrap();
@@ -47,11 +47,11 @@ fn load(fs: &mut Fs, source: &Fs) {
     assert_eq!(phase(fs), RestorePhase::Finished);
 }
 
-fn set(fs: &mut Fs, settings: Settings) {
+pub fn set(fs: &mut Fs, settings: Settings) {
     fs.apply(Op::SetSettings(Box::new(settings))).unwrap();
 }
 
-fn settings(fs: &Fs) -> Settings {
+pub fn settings(fs: &Fs) -> Settings {
     Settings::clone(&fs.view().settings().unwrap())
 }
 

@@ -10,6 +10,11 @@ pub(super) fn check(blocks: &BlockBackupStatus, is_read_only: bool, found: &mut 
         let text = format!("{} a missing or changed object.", have(blocks.damaged_blocks));
         found.add(Reason::BackupDamaged, text);
     }
+    if blocks.lacks_store && !is_read_only {
+        let text = "The restored block backup has no store, because its bucket belongs to another \
+                    backup. Name a bucket in backup.blocks, or set its field enabled to false.";
+        found.add(Reason::BackupFailing, text);
+    }
     // A restored cluster uploads nothing until it is writable.
     if blocks.borrowed_blocks > 0 && !is_read_only {
         let subject = have(blocks.borrowed_blocks);

@@ -50,6 +50,7 @@
  *   borrowedBlocks: number, damagedBlocks: number, onlyInStore: number, uploadedBlocks: number,
  *   uploadedBytes: number, verifiedMs: number | null, verifying: boolean, drain: string | null,
  *   loadingBlocks: number, evictingBlocks: number, tiering: boolean, tieredTreeCount: number,
+ *   tieringPaused?: boolean,
  *   garbageObjects: number, garbageBytes: number, workers: number,
  *   garbageKeptBy?: string[], formerBytes?: number,
  *   problem: {message: string} | null,

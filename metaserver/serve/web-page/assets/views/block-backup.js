@@ -22,7 +22,7 @@ export function contentsFacts(blocks) {
   if (!blocks) return [];
   const { enabled, location, waitingBlocks, onlyInStore, borrowedBlocks, damagedBlocks } = blocks;
   const { loadingBlocks, evictingBlocks, garbageObjects, tiering, tieredTreeCount: trees } = blocks;
-  const state = tiering ? "on" : "off";
+  const state = blocks.tieringPaused ? "paused until it is stated" : tiering ? "on" : "off";
   const waiting = (blocks.counting ? "at least " : "") + amount(waitingBlocks, blocks.waitingBytes);
   const verified = blocks.verifiedMs ? time(blocks.verifiedMs) : "not yet";
   return [

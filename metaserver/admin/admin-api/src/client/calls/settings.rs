@@ -24,6 +24,11 @@ impl Client {
         self.call(Method::GET, "/v1/settings?inherited", None::<&()>).await
     }
 
+    /// Like [`Self::settings_with_inherited`], with the parts of `backup`. It needs format 6.
+    pub async fn settings_with_unstated(&self) -> Result<metafs_namespace::Settings, ClientError> {
+        self.call(Method::GET, "/v1/settings?unstated", None::<&()>).await
+    }
+
     /// Like [`Self::settings`]. Their `authenticates` says whether this cluster or the one whose
     /// backup it has restored is noted as secure.
     pub async fn settings_with_notes(&self) -> Result<metafs_namespace::Settings, ClientError> {

@@ -1,0 +1,96 @@
+//! Calls and watches the leader of a restore, across elections.
+
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow};
+use metafs_admin_api::{BackupStatus, ClientError, ErrorCode, Status};
+use metafs_backup::copy::STILL_CHECKING;
+use metafs_namespace::Settings;
+use tokio::time::{Instant, sleep};
+
+use super::waits::Wait;
+use crate::cluster_client::ClusterClient;
+use crate::formation::settings_to_change;
+use crate::progress::Progress;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long servers may be unreachable, or without a leader.
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Repeats `attempt` while it fails for a reason that a start or an election explains.
+pub async fn persist<T>(
+    awaited: &str,
+    shown: &Progress,
+    mut attempt: impl AsyncFnMut() -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let mut since = Instant::now();
+    loop {
+        let error = match attempt().await {
+            Ok(value) => return Ok(value),
+            Err(error) => error,
+        };
+        let answer = error.downcast_ref::<ClientError>().and_then(ClientError::api_error);
+        if answer.is_some_and(|answer| answer.message.contains(STILL_CHECKING)) {
+            shown
+                .set("waiting until the leader has checked the later changes in the backup".into());
+            since = Instant::now();
+        } else if answer
+            .is_some_and(|own| !matches!(own.code, ErrorCode::NotLeader | ErrorCode::Unavailable))
+        {
+            return Err(error);
+        } else if since.elapsed() > OUTAGE_TIMEOUT {
+            return Err(anyhow!(
+                "gave up waiting for {awaited}; you can repeat the command: {error}"
+            ));
+        } else {
+            shown.set(format!("waiting for {awaited}: {error}"));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Applies what `edit` makes of the leader's settings, unless it leaves them as they are. Each
+/// attempt reads them again, because the last one may have taken effect.
+pub async fn change_settings(
+    cluster: &ClusterClient,
+    shown: &Progress,
+    edit: impl Fn(&Status, &mut Settings) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let attempt = async || {
+        let (leader, client) = cluster.leader().await?;
+        let present = settings_to_change(&leader, &client).await?;
+        let mut next = present.clone();
+        let edited = edit(&leader, &mut next);
+        if edited.is_ok() && next != present {
+            next.generation += 1;
+            next.limit_inherit_to(leader.format_version);
+            client.put_settings(&next).await?;
+        }
+        anyhow::Ok(edited)
+    };
+    persist("the leader to accept the settings", shown, attempt).await?
+}
+
+/// Waits until `awaited` finds nothing to wait for. Returns that status.
+pub async fn watch(
+    cluster: &ClusterClient,
+    shown: &Progress,
+    awaited: fn(&BackupStatus) -> Option<Wait>,
+) -> anyhow::Result<BackupStatus> {
+    let (mut last, mut since) = (None, Instant::now());
+    loop {
+        let (leader, _) = persist("a leader", shown, async || cluster.leader().await).await?;
+        let backup = leader.backup.context("this cluster has no backup, and restores none")?;
+        let Some(Wait { text, limit }) = awaited(&backup) else { return Ok(backup) };
+        // A new leader starts its own waits again.
+        let present = (leader.term, limit.as_ref().map(|(after, _)| *after));
+        if last.replace(present) != Some(present) {
+            since = Instant::now();
+        }
+        if let Some((_, error)) = limit.filter(|(after, _)| since.elapsed() >= *after) {
+            return Err(anyhow!(error));
+        }
+        shown.set(text);
+        sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,54 @@
+//! Says what to apply under the operator, which would overwrite the settings of `metactl`. Pure.
+
+use metafs_namespace::settings::BackupSettings;
+use serde_json::{Value, json};
+
+/// `resource` is for example `MetadataCluster default/demo`.
+pub fn to_restore(resource: &str, wanted: &BackupSettings) -> String {
+    let intro = format!("the manifest of {resource} owns the settings, so nothing was changed");
+    let all = json!(wanted);
+    let mut stores = ["s3", "gcs", "azure", "tablestore"].into_iter();
+    let Some((kind, mut store)) =
+        stores.find_map(|kind| Some((kind, all[kind].as_object()?.clone())))
+    else {
+        return format!("{intro}. A manifest cannot name a directory: copy the backup to a bucket");
+    };
+    let mut section = json!({ "mode": "Recovery", "prefix": wanted.prefix });
+    match store.remove("identity").is_some_and(|identity| identity == "Pod") {
+        true => section["podIdentity"] = json!({}),
+        false => section["credentialsSecret"] = json!({ "name": "SECRET" }),
+    }
+    store.retain(|_, value| !matches!(value, Value::Null | Value::Bool(false)));
+    section[kind] = Value::Object(store);
+    if let Some(time) = &wanted.target_time {
+        section["targetTime"] = json!(time);
+    }
+    let lines =
+        serde_yaml::to_string(&json!({ "spec": { "backup": section } })).unwrap_or_default();
+    format!(
+        "{intro}. To restore, create a new MetadataCluster with empty volumes for its servers. Take \
+         the manifest of the lost cluster, with its Secret or identity, and these lines:\n\n{}",
+        lines.trim_end()
+    )
+}
+
+pub fn to_open(resource: &str, backup: &BackupSettings) -> String {
+    let path = resource.rsplit(' ').next().unwrap_or_default();
+    let (namespace, name) = path.split_once('/').unwrap_or(("NAMESPACE", "NAME"));
+    let takeover = if backup.takeover { ", takeover: true" } else { "" };
+    let mut text = format!(
+        "the manifest of {resource} owns the settings, so nothing was changed. Make this change in \
+         the manifest, or run:\n\n  kubectl -n {namespace} patch mdc {name} --type=merge -p \
+         'spec: {{backup: {{mode: AsyncUpload{takeover}}}}}'"
+    );
+    if backup.tablestore.is_some() {
+        text.push_str("\n\nIf the manifest has spec.tablestore, change that section instead.");
+    }
+    if backup.includes_blocks() {
+        text.push_str(&format!(
+            "\n\n`kubectl metafs -n {namespace} {name} show` prints the lines that confirm or end \
+             an inherited block backup and its tiering."
+        ));
+    }
+    text
+}

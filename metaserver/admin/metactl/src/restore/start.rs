@@ -1,0 +1,140 @@
+//! Runs `metactl restore URL`.
+
+use anyhow::ensure;
+use clap::Args;
+use metafs_admin_api::{Format, Status};
+use metafs_namespace::Settings;
+use metafs_namespace::settings::{BackupMode, BackupSettings};
+
+use super::leader::{change_settings, persist, watch};
+use super::{manifest, plan, source, waits};
+use crate::backup::{Named, StoreOptions};
+use crate::backup_status;
+use crate::cluster_client::{ClusterClient, ConnectionOptions};
+use crate::formation::{admin_address, form};
+use crate::output::Output;
+use crate::progress::Progress;
+
+#[derive(Args, Debug, Default, PartialEq, Eq)]
+pub struct Request {
+    /// The backup, as for --store, and as `metactl status --detail` has shown it.
+    url: Option<String>,
+    /// Addresses (host or host:port) of the admin APIs of all members of the new cluster. The
+    /// default is those of --server, or else only the server of --config.
+    members: Vec<String>,
+    /// For example "2026-03-01 14:30 UTC" or "2h ago". The default is the latest state.
+    #[arg(long, value_name = "TIME")]
+    at: Option<String>,
+    /// Format version of a new cluster. The default is the newest one that all its servers support.
+    #[arg(long, value_name = "VERSION")]
+    format: Option<Format>,
+}
+
+pub async fn run(
+    connection: ConnectionOptions,
+    Request { url, members, at, format }: Request,
+    store: StoreOptions,
+    output: Output,
+) -> anyhow::Result<String> {
+    let named = store.with_url(url)?.name_one()?;
+    let Named { location, prefix, .. } = &named;
+    let mut wanted = BackupSettings::new(BackupMode::Recovery, location.clone(), prefix.clone());
+    wanted.target_time = at;
+    let mut cluster = connection.clone().connect()?;
+    if !members.is_empty() {
+        cluster = cluster.with_servers(members.iter().map(|own| admin_address(own)).collect());
+    }
+    let shown = Progress::new("waiting for the servers to answer");
+    let servers = shown.during(await_servers(&cluster, &shown)).await?;
+    let is_new = servers.iter().all(|server| server.settings_generation.is_none());
+    // The operator has its reason not to form such pods, and one of them alone is no cluster.
+    let is_pod =
+        |own: &Status| own.own.admin.contains("-members.") && own.own.admin.contains(".svc.");
+    let is_managed = is_new && members.is_empty() && servers.iter().any(is_pod);
+    ensure!(!is_managed, "{}", manifest::to_restore("this MetadataCluster", &wanted));
+    if is_new || shown.during(must_start(&cluster, &servers, &wanted, &shown)).await? {
+        if let Some(contents) = source::look(&named, &connection).await? {
+            source::adapt(&mut wanted, &contents);
+        }
+        shown.during(start(&cluster, is_new, &wanted, format, &shown)).await?;
+    }
+    let cluster = cluster.with_all_members().await?;
+    let backup = shown.during(watch(&cluster, &shown, waits::for_restore)).await?;
+    let mut text = backup_status::recovery(&cluster, false, output).await?;
+    ensure!(
+        backup.recovery.is_none_or(|restore| !restore.target_applied_before),
+        "this is the latest state, because the backup has gone back to that time before. Empty the \
+         data directories, and write the time in another way"
+    );
+    if output == Output::Table && backup.read_only {
+        let names = Vec::from_iter(cluster.all_servers().await?.into_iter().map(|own| own.name));
+        text.push_str(&format!(
+            "Members: {}\nThe cluster is read-only. Check its files, and `metactl recovery` once \
+             the DataNodes have reported. Then run `metactl restore open`.\n",
+            names.join(", ")
+        ));
+    }
+    Ok(text)
+}
+
+/// A new cluster needs all its servers. Of a formed one, this returns those that answer.
+async fn await_servers(cluster: &ClusterClient, shown: &Progress) -> anyhow::Result<Vec<Status>> {
+    let attempt = async || {
+        let (mut found, mut failure) = (Vec::<Status>::new(), None);
+        for address in cluster.servers() {
+            match cluster.server(address)?.status().await {
+                Ok(status) => found.push(status),
+                Err(error) => failure = Some(anyhow::Error::from(error)),
+            }
+        }
+        let is_new = found.iter().all(|server| server.settings_generation.is_none());
+        failure.filter(|_| is_new).map_or(anyhow::Ok(found), Err)
+    };
+    persist("a server to start", shown, attempt).await
+}
+
+async fn must_start(
+    cluster: &ClusterClient,
+    servers: &[Status],
+    wanted: &BackupSettings,
+    shown: &Progress,
+) -> anyhow::Result<bool> {
+    let attempt = async || {
+        let (leader, client) = cluster.leader().await?;
+        anyhow::Ok((leader, client.settings().await?))
+    };
+    let awaited = "the leader of the cluster to which these servers belong, as they are not empty";
+    let (leader, present) = persist(awaited, shown, attempt).await?;
+    let must_start = plan::must_start(&leader, &present, wanted)?;
+    for server in servers {
+        ensure!(
+            leader.members.contains_key(&server.node_id),
+            "the cluster is formed already, without {}; see `metactl members add`",
+            server.own.name
+        );
+    }
+    Ok(must_start)
+}
+
+async fn start(
+    cluster: &ClusterClient,
+    is_new: bool,
+    wanted: &BackupSettings,
+    format: Option<Format>,
+    shown: &Progress,
+) -> anyhow::Result<()> {
+    if is_new {
+        shown.set("forming the cluster".into());
+        let mut settings = Settings { generation: 1, ..Settings::default() };
+        plan::start(&mut settings, wanted);
+        return form(cluster, cluster.servers(), settings, format).await.map(drop);
+    }
+    shown.set("waiting for the leader to accept the settings".into());
+    change_settings(cluster, shown, |leader, settings| {
+        if plan::must_start(leader, settings, wanted)? {
+            plan::start(settings, wanted);
+        }
+        Ok(())
+    })
+    .await
+}
