@@ -8,6 +8,7 @@ use futures::future::join_all;
 use metafs_backup::StoreErrorKind::{
     self, BadCredentials, NoBucket, NoCredentials, NoPermission, NoTable, Unreachable,
 };
+use metafs_backup::objects::IfExists;
 use metafs_backup::{Expect, Key, MAX_VALUE, OperationError, Row};
 use metafs_backup_stores::{AnyStore, Bucket, Stores};
 use metafs_e2e::cluster::TIMEOUT;
@@ -66,11 +67,12 @@ async fn check_parts_and_ranges(bucket: &dyn Bucket) -> anyhow::Result<()> {
     const PART: u64 = 5 << 20;
     let name = "a/blocks/000000000000000a/01/1-2-3";
     let get = |range| bucket.get_range(name.into(), range);
-    let mut parts = bucket.put_parts(name.into()).await?;
-    parts.put(vec![b'a'; PART as usize].into()).await?;
-    parts.put("bc".into()).await?;
+    let parts = bucket.put_parts(name.into()).await?;
+    parts.put(1, PART, "bc".into()).await?;
+    parts.put(0, 0, vec![b'a'; PART as usize].into()).await?;
+    parts.put(1, PART, "bc".into()).await?;
     assert_eq!(get(0..1).await?, None);
-    parts.complete().await?;
+    parts.complete(IfExists::Replace).await?;
     assert_eq!(get(PART - 1..PART + 1).await?, Some("ab".into()));
     assert_eq!(get(PART..PART + 9).await?, Some("bc".into()));
     assert_eq!(get(PART + 5..PART + 9).await?, Some("".into()));

@@ -1,18 +1,19 @@
 //! What buckets and directories share, and the search for backups in them.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::try_join_all;
 use metafs_backup::objects::{DIRECTORIES, IfExists, Name, Objects, Reply};
 use metafs_backup::{OperationError, StoreErrorKind};
 use metafs_namespace::settings::Location;
-use object_store::{PutMode, PutOptions};
-
-use crate::parts::Parts;
 
 /// The directory under a prefix that has the objects of blocks.
 const BLOCKS: &str = "blocks/";
+
+/// The most bytes that a read returns. It is well above the largest row and the longest listing.
+pub const MAX_RESPONSE: usize = 8 << 20;
 
 /// The most directories that a search looks into. A bucket may also hold a data lake.
 pub const MAX_DIRECTORIES: usize = 5_000;
@@ -26,19 +27,23 @@ pub trait Bucket: Objects {
     fn get_range(&self, name: String, range: Range<u64>) -> Reply<'_, Option<Bytes>>;
 
     /// Starts to write a large object.
-    fn put_parts(&self, name: String) -> Reply<'_, Parts>;
+    fn put_parts(&self, name: String) -> Reply<'_, Arc<dyn Parts>>;
+}
+
+/// A large object that is being written. Each request may be repeated.
+///
+/// Dropping it before its completion aborts the upload, because stores charge for its parts.
+pub trait Parts: Send + Sync {
+    /// Sends a part. They count from 0. All but the last have the same size, of at least 5 MiB.
+    fn put(&self, number: usize, offset: u64, part: Bytes) -> Reply<'_, ()>;
+
+    /// Makes the object appear. All parts must have arrived. GCS and Azure get no condition.
+    fn complete(&self, if_exists: IfExists) -> Reply<'_, ()>;
 }
 
 /// The directory of an era of the block backup.
 pub fn era_path(prefix: &str, era: u64) -> String {
     format!("{prefix}/{BLOCKS}{era:016x}/")
-}
-
-pub fn put_options(if_exists: IfExists) -> PutOptions {
-    match if_exists {
-        IfExists::Fail => PutMode::Create.into(),
-        IfExists::Replace => PutMode::Overwrite.into(),
-    }
 }
 
 pub fn too_large(bucket: &dyn Bucket) -> OperationError {

@@ -2,25 +2,39 @@
 
 use std::sync::Arc;
 
+use http::header::IF_NONE_MATCH;
+use http::{HeaderMap, HeaderValue};
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_namespace::settings::{AzureLocation, GcsLocation, Location, S3Location};
-use object_store::ObjectStore;
 use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::client::HttpConnector;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::list::PaginatedListStore;
+use object_store::multipart::MultipartStore;
+use object_store::{ClientOptions, ObjectStore};
 
 use crate::secrets::{Secrets, is_url};
 
-pub trait Client: ObjectStore + PaginatedListStore {}
+pub trait Client: ObjectStore + PaginatedListStore + MultipartStore {}
 
-impl<T: ObjectStore + PaginatedListStore> Client for T {}
+impl<T: ObjectStore + PaginatedListStore + MultipartStore> Client for T {}
 
 type Built = object_store::Result<Arc<dyn Client>>;
 
+/// What a client of S3 is for. `object_store` has these choices only for a whole client.
+#[derive(Clone, Copy, Debug)]
+pub enum Purpose {
+    General,
+    /// For a store without `DeleteObjects`.
+    SingleDeletions,
+    /// Completes uploads in parts with "create if absent", which a bucket's policy may demand.
+    Creations,
+}
+
 pub fn build(
     location: &Location,
+    purpose: Purpose,
     secrets: &Secrets,
     http: impl HttpConnector,
 ) -> Result<Arc<dyn Client>, StoreError> {
@@ -29,7 +43,7 @@ pub fn build(
         false => Err(StoreErrorKind::Rejected.error(format!("the endpoint {url} is no valid URL"))),
     };
     let built = match location {
-        Location::S3(at) => s3(at, checked(s3_endpoint(at))?, secrets, http),
+        Location::S3(at) => s3(at, purpose, checked(s3_endpoint(at))?, secrets, http),
         Location::Gcs(at) => gcs(at, at.endpoint.clone().map(checked).transpose()?, secrets, http),
         Location::Azure(at) => {
             azure(at, at.endpoint.clone().map(checked).transpose()?, secrets, http)
@@ -63,7 +77,13 @@ fn s3_endpoint(at: &S3Location) -> String {
     }
 }
 
-fn s3(at: &S3Location, endpoint: String, secrets: &Secrets, http: impl HttpConnector) -> Built {
+fn s3(
+    at: &S3Location,
+    purpose: Purpose,
+    endpoint: String,
+    secrets: &Secrets,
+    http: impl HttpConnector,
+) -> Built {
     let mut builder = AmazonS3Builder::new()
         .with_http_connector(http)
         .with_bucket_name(&at.bucket)
@@ -71,6 +91,14 @@ fn s3(at: &S3Location, endpoint: String, secrets: &Secrets, http: impl HttpConne
         .with_endpoint(&endpoint)
         .with_config(object_store::aws::AmazonS3ConfigKey::StsEndpoint, aws_url("sts", at))
         .with_virtual_hosted_style_request(at.virtual_hosted_style);
+    builder = match purpose {
+        Purpose::General => builder,
+        Purpose::SingleDeletions => builder.with_config("aws_disable_bulk_delete".parse()?, "true"),
+        Purpose::Creations => {
+            let headers = HeaderMap::from_iter([(IF_NONE_MATCH, HeaderValue::from_static("*"))]);
+            builder.with_client_options(ClientOptions::new().with_default_headers(headers))
+        }
+    };
     if let Some(key) = &at.kms_key_id {
         builder = builder.with_sse_kms_encryption(key);
     }
@@ -123,10 +151,10 @@ fn azure(
 #[cfg(test)]
 mod tests {
     use metafs_namespace::settings::Identity;
+    use object_store::PutMode;
     use object_store::client::{
         HttpClient, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
     };
-    use object_store::{ClientOptions, PutMode};
 
     use super::*;
     use crate::failure::{Failure, Meaning};
@@ -160,7 +188,7 @@ mod tests {
             Some(if name.ends_with("_FILE") { path.display().to_string() } else { text })
         };
         let secrets = Secrets::read(&location, Some(dir.path()), &environment).unwrap();
-        let client = build(&location, &secrets, Echo).unwrap();
+        let client = build(&location, Purpose::General, &secrets, Echo).unwrap();
         let result = client.put_opts(&"o".into(), "v".into(), PutMode::Create.into()).await;
         Failure::of(&result.unwrap_err()).message
     }
@@ -238,7 +266,7 @@ mod tests {
     fn an_endpoint_with_a_bad_port_is_an_error() {
         let s3 = S3Location { endpoint: Some("http://s3.test:99999".into()), ..Default::default() };
         let secrets = Secrets { options: Vec::new(), authority: None };
-        let error = build(&Location::S3(s3), &secrets, Echo).unwrap_err();
+        let error = build(&Location::S3(s3), Purpose::General, &secrets, Echo).unwrap_err();
         assert!(error.message.contains("no valid URL"), "{error}");
     }
 }

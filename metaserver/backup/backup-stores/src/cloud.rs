@@ -11,15 +11,16 @@ use futures::StreamExt as _;
 use metafs_backup::objects::{Entry, IfExists, Objects, Reply};
 use metafs_backup::{OperationError, StoreError, StoreErrorKind};
 use metafs_namespace::settings::Location;
-use object_store::GetOptions;
 use object_store::list::{PaginatedListOptions, PaginatedListResult};
 use object_store::path::Path;
+use object_store::{GetOptions, PutMode};
 use parking_lot::Mutex;
 
-use crate::bucket::{Bucket, put_options, too_large};
-use crate::clients::{self, Client};
+use crate::answers::ArchivedNames;
+use crate::bucket::{Bucket, Parts, too_large};
+use crate::clients::{self, Client, Purpose};
 use crate::failure::{Failure, Meaning};
-use crate::parts::Parts;
+use crate::parts::CloudParts;
 use crate::secrets::Secrets;
 use crate::transport::Transport;
 
@@ -32,7 +33,7 @@ const MAX_PAGES: usize = 100;
 pub struct Cloud {
     location: Location,
     connector: Arc<Mutex<Connector>>,
-    /// For an S3 store without `DeleteObjects`.
+    creator: Arc<Mutex<Connector>>,
     single_deleter: Arc<Mutex<Connector>>,
 }
 
@@ -40,7 +41,7 @@ pub struct Cloud {
 struct Connector {
     location: Location,
     credentials: Option<PathBuf>,
-    deletes_singly: bool,
+    purpose: Purpose,
     current: Option<(Instant, Secrets, Arc<dyn Client>)>,
 }
 
@@ -52,15 +53,13 @@ impl Connector {
 
     fn refresh(&mut self) -> Result<Arc<dyn Client>, StoreError> {
         let environment = |name: &str| std::env::var(name).ok();
-        let mut secrets = Secrets::read(&self.location, self.credentials.as_deref(), &environment)
+        let secrets = Secrets::read(&self.location, self.credentials.as_deref(), &environment)
             .map_err(|message| StoreErrorKind::NoCredentials.error(message))?;
-        if self.deletes_singly {
-            secrets.options.push(("aws_disable_bulk_delete", "true".into()));
-        }
         let client = match self.current.take() {
             Some((_, before, client)) if before == secrets => client,
             _ => clients::build(
                 &self.location,
+                self.purpose,
                 &secrets,
                 Transport::new(secrets.authority.as_deref())?,
             )?,
@@ -72,15 +71,27 @@ impl Connector {
 
 impl Cloud {
     pub fn new(location: Location, credentials: Option<PathBuf>) -> Self {
-        let [connector, single_deleter] = [false, true].map(|deletes_singly| {
+        let purposes = [Purpose::General, Purpose::Creations, Purpose::SingleDeletions];
+        let [connector, creator, single_deleter] = purposes.map(|purpose| {
             let (location, credentials) = (location.clone(), credentials.clone());
-            Arc::new(Mutex::new(Connector { location, credentials, deletes_singly, current: None }))
+            Arc::new(Mutex::new(Connector { location, credentials, purpose, current: None }))
         });
-        Self { location, connector, single_deleter }
+        Self { location, connector, creator, single_deleter }
     }
 
-    async fn client(&self) -> Result<Arc<dyn Client>, StoreError> {
+    pub async fn client(&self) -> Result<Arc<dyn Client>, StoreError> {
         Self::client_of(&self.connector).await
+    }
+
+    /// The client that completes an upload in parts.
+    pub async fn completing_client(
+        &self,
+        if_exists: IfExists,
+    ) -> Result<Arc<dyn Client>, StoreError> {
+        match if_exists {
+            IfExists::Fail => Self::client_of(&self.creator).await,
+            IfExists::Replace => self.client().await,
+        }
     }
 
     async fn client_of(connector: &Arc<Mutex<Connector>>) -> Result<Arc<dyn Client>, StoreError> {
@@ -92,7 +103,7 @@ impl Cloud {
         refreshed.map_err(|error| StoreErrorKind::Server.error(error.to_string()))?
     }
 
-    fn error(&self, action: &str, error: &object_store::Error) -> OperationError {
+    pub fn error(&self, action: &str, error: &object_store::Error) -> OperationError {
         let Failure { meaning, message } = Failure::of(error);
         let kind = match meaning {
             Meaning::Exists => return OperationError::ConditionFailed,
@@ -156,7 +167,11 @@ impl Objects for Cloud {
     fn put(&self, name: String, value: Bytes, if_exists: IfExists) -> Reply<'_, ()> {
         Box::pin(async move {
             let client = self.client().await?;
-            let result = client.put_opts(&name.into(), value.into(), put_options(if_exists)).await;
+            let mode = match if_exists {
+                IfExists::Fail => PutMode::Create,
+                IfExists::Replace => PutMode::Overwrite,
+            };
+            let result = client.put_opts(&name.into(), value.into(), mode.into()).await;
             result.map(drop).map_err(|error| self.error("write to", &error))
         })
     }
@@ -172,11 +187,13 @@ impl Objects for Cloud {
             let mut found = Vec::new();
             loop {
                 let page = self.page(&start, options.clone()).await?;
+                let archived = page.result.extensions.get::<ArchivedNames>();
                 for object in page.result.objects {
                     let name = String::from(object.location);
                     // Some stores ignore the offset, and some list the directory itself.
                     if name.starts_with(&start) && Some(&name) > after.as_ref() {
-                        found.push(Entry { name, size: object.size });
+                        let is_archived = archived.is_some_and(|all| all.0.contains(&name));
+                        found.push(Entry { name, size: object.size, is_archived });
                     }
                 }
                 if found.len() >= limit || page.page_token.is_none() {
@@ -210,13 +227,8 @@ impl Bucket for Cloud {
         Box::pin(self.read(name, GetOptions { range: Some(range.into()), ..Default::default() }))
     }
 
-    fn put_parts(&self, name: String) -> Reply<'_, Parts> {
-        Box::pin(async move {
-            let (client, this) = (self.client().await?, self.clone());
-            let upload = client.put_multipart_opts(&name.into(), Default::default()).await;
-            let upload = upload.map_err(|error| self.error("write to", &error))?;
-            Ok(Parts::new(upload, Arc::new(move |error| this.error("write to", error))))
-        })
+    fn put_parts(&self, name: String) -> Reply<'_, Arc<dyn Parts>> {
+        Box::pin(CloudParts::start(self.clone(), name.into()))
     }
 
     fn directories(&self, parent: String) -> Reply<'_, Vec<String>> {

@@ -1,7 +1,6 @@
 //! A directory as a bucket.
 //!
-//! `object_store` writes a temporary file, syncs it, links it to its name and syncs the directory.
-//! Its listings are not sorted, and it takes a missing root for an empty one, so the rest is here.
+//! A write fills a [`Staged`] file, syncs it, gives it its name and syncs the directory.
 
 use std::collections::BinaryHeap;
 use std::io::{self, ErrorKind, Read as _, Seek as _, SeekFrom};
@@ -12,19 +11,17 @@ use std::{fmt, fs};
 
 use bytes::Bytes;
 use metafs_backup::objects::{Entry, IfExists, Objects, Reply};
-use metafs_backup::{MAX_VALUE, OperationError, StoreErrorKind};
-use object_store::ObjectStore as _;
-use object_store::local::LocalFileSystem;
+use metafs_backup::{OperationError, StoreErrorKind};
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-use crate::bucket::{Bucket, MAX_DIRECTORIES, put_options};
-use crate::failure::causes;
-use crate::parts::Parts;
+use crate::bucket::{Bucket, MAX_DIRECTORIES, MAX_RESPONSE, Parts};
+use crate::staged::{self, Staged};
 
 /// Limits the calls that wait for a file system, so that one that hangs cannot take all threads.
 static CALLS: Semaphore = Semaphore::const_new(32);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Directory {
     root: PathBuf,
 }
@@ -64,7 +61,7 @@ fn kind(error: &io::Error) -> StoreErrorKind {
     }
 }
 
-fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+pub fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         result => result.map(Some),
@@ -72,23 +69,10 @@ fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 }
 
 /// Returns whether it has written the file.
-fn write(root: &Path, name: String, value: Bytes, if_exists: IfExists) -> io::Result<bool> {
-    let result = tokio::runtime::Handle::current().block_on(async {
-        let files = LocalFileSystem::new_with_prefix(root)?.with_fsync(true);
-        files.put_opts(&name.into(), value.into(), put_options(if_exists)).await
-    });
-    match result {
-        Ok(_) => Ok(true),
-        Err(object_store::Error::AlreadyExists { .. }) => Ok(false),
-        Err(error) => Err(io_error(&error)),
-    }
-}
-
-fn io_error(error: &object_store::Error) -> io::Error {
-    match causes(error).find_map(|cause| cause.downcast_ref::<io::Error>()) {
-        Some(cause) => io::Error::new(cause.kind(), cause.to_string()),
-        None => io::Error::other(error.to_string()),
-    }
+fn write(root: &Path, name: &str, value: &[u8], if_exists: IfExists) -> io::Result<bool> {
+    let mut file = Staged::create(root, name)?;
+    file.write(0, value)?;
+    file.publish(if_exists)
 }
 
 fn read_range(path: &Path, range: Range<u64>) -> io::Result<Bytes> {
@@ -101,8 +85,8 @@ fn read_range(path: &Path, range: Range<u64>) -> io::Result<Bytes> {
 
 fn read(path: &Path) -> io::Result<Bytes> {
     let mut value = Vec::new();
-    // What is longer is no row, and fails its checksum.
-    fs::File::open(path)?.take(MAX_VALUE as u64 + 1).read_to_end(&mut value)?;
+    // What is longer is no row or record, and fails its checksum.
+    fs::File::open(path)?.take(MAX_RESPONSE as u64 + 1).read_to_end(&mut value)?;
     Ok(value.into())
 }
 
@@ -122,14 +106,14 @@ fn list(root: &Path, start: &str, after: &str, limit: usize) -> io::Result<Vec<E
     // A file that was deleted meanwhile stays in the list, as a short list means the end.
     let entry = |name: String| {
         let size = if_found(fs::metadata(root.join(&name)))?.map_or(0, |file| file.len());
-        Ok(Entry { name, size })
+        Ok(Entry { name, size, is_archived: false })
     };
     first.into_sorted_vec().into_iter().map(entry).collect()
 }
 
 impl Objects for Directory {
     fn put(&self, name: String, value: Bytes, if_exists: IfExists) -> Reply<'_, ()> {
-        let written = self.run("write to", move |root| write(root, name, value, if_exists));
+        let written = self.run("write to", move |root| write(root, &name, &value, if_exists));
         Box::pin(async { written.await?.then_some(()).ok_or(OperationError::ConditionFailed) })
     }
 
@@ -146,6 +130,10 @@ impl Objects for Directory {
             names.iter().try_for_each(|name| if_found(fs::remove_file(root.join(name))).map(drop))
         })
     }
+
+    fn remove_leftovers(&self, directory: String) -> Reply<'_, ()> {
+        self.run("delete from", move |root| staged::remove_leftovers(&root.join(directory)))
+    }
 }
 
 impl Bucket for Directory {
@@ -153,18 +141,11 @@ impl Bucket for Directory {
         self.run("read from", move |root| if_found(read_range(&root.join(name), range)))
     }
 
-    fn put_parts(&self, name: String) -> Reply<'_, Parts> {
-        let place = self.to_string();
-        let explain = move |error: &object_store::Error| {
-            let error = io_error(error);
-            kind(&error).error(format!("cannot write to {place}: {error}")).into()
-        };
+    fn put_parts(&self, name: String) -> Reply<'_, Arc<dyn Parts>> {
+        let directory = self.clone();
         self.run("write to", move |root| {
-            let upload = tokio::runtime::Handle::current().block_on(async {
-                let files = LocalFileSystem::new_with_prefix(root)?.with_fsync(true);
-                files.put_multipart_opts(&name.into(), Default::default()).await
-            });
-            Ok(Parts::new(upload.map_err(|error| io_error(&error))?, Arc::new(explain)))
+            let file = Arc::new(Mutex::new(Ok(Staged::create(root, &name)?)));
+            Ok(Arc::new(FileParts { directory, file }) as Arc<dyn Parts>)
         })
     }
 
@@ -179,6 +160,49 @@ impl Bucket for Directory {
             }
             Ok(found)
         })
+    }
+}
+
+struct FileParts {
+    directory: Directory,
+    /// After a completion, the error for all further requests. A second sync could hide a loss.
+    file: Arc<Mutex<io::Result<Staged>>>,
+}
+
+fn copy_of(error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), error.to_string())
+}
+
+fn take(file: &mut io::Result<Staged>) -> io::Result<Staged> {
+    std::mem::replace(file, Err(io::Error::other("the upload has ended")))
+}
+
+impl Parts for FileParts {
+    fn put(&self, _: usize, offset: u64, part: Bytes) -> Reply<'_, ()> {
+        let file = self.file.clone();
+        self.directory.run("write to", move |_| match &mut *file.lock() {
+            Ok(file) => file.write(offset, &part),
+            Err(error) => Err(copy_of(error)),
+        })
+    }
+
+    fn complete(&self, if_exists: IfExists) -> Reply<'_, ()> {
+        let file = self.file.clone();
+        let written = self.directory.run("write to", move |_| {
+            let mut file = file.lock();
+            let written = take(&mut file).and_then(|file| file.publish(if_exists));
+            written.inspect_err(|error| *file = Err(copy_of(error)))
+        });
+        Box::pin(async { written.await?.then_some(()).ok_or(OperationError::ConditionFailed) })
+    }
+}
+
+impl Drop for FileParts {
+    fn drop(&mut self) {
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            let file = self.file.clone();
+            runtime.spawn_blocking(move || drop(take(&mut file.lock())));
+        }
     }
 }
 

@@ -7,7 +7,8 @@ use std::error::Error;
 
 use http::StatusCode;
 use metafs_backup::StoreErrorKind::{
-    self, BadCredentials, NoBucket, NoPermission, Quota, Rejected, Server, Throttled, Unsafe,
+    self, Archived, BadCredentials, NoBucket, NoPermission, Quota, Rejected, Server, Throttled,
+    Unsafe,
 };
 
 /// The most characters of a store's text that a status shows.
@@ -50,12 +51,10 @@ impl Failure {
         Self { meaning, message: parts.join(": ") }
     }
 
-    /// Checks a successful response to a request with this `query`.
+    /// Checks a successful response to a request for a listing.
     ///
     /// `object_store` takes any XML or HTML for an empty listing, which would mean "no backup".
-    pub fn of_success(host: &str, query: &str, body: &[u8]) -> Option<Self> {
-        query.split('&').find(|pair| ["list-type=2", "comp=list"].contains(pair))?;
-        let body = String::from_utf8_lossy(body);
+    pub fn of_listing(host: &str, body: &str) -> Option<Self> {
         let is_listing =
             ["ListBucketResult", "<KeyCount>", "<Blobs"].iter().any(|tag| body.contains(tag));
         (!is_listing).then(|| Self {
@@ -94,7 +93,7 @@ fn first_line(text: &str) -> String {
     text.trim().chars().take_while(|c| !c.is_control()).take(MAX_TEXT).collect()
 }
 
-fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
+pub fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
     Some(xml.split_once(&format!("<{name}>"))?.1.split_once('<')?.0)
 }
 
@@ -112,6 +111,16 @@ const BAD_CREDENTIALS: [&str; 11] = [
     "unauthorized_client",
 ];
 
+/// These refuse an overwrite with the status 409, which otherwise means "try again".
+const NO_OVERWRITES: [&str; 6] = [
+    "BlobAlreadyExists",
+    "BlobImmutableDueToLegalHold",
+    "BlobImmutableDueToPolicy",
+    "FileAlreadyExists",
+    "FileImmutable",
+    "ObjectLockedByBucketPolicy",
+];
+
 fn meaning(status: u16, code: &str, creates: bool) -> Meaning {
     Meaning::Error(match (status, code) {
         (404, "NoSuchKey" | "BlobNotFound") => return Meaning::NoObject,
@@ -125,10 +134,9 @@ fn meaning(status: u16, code: &str, creates: bool) -> Meaning {
         _ if status == 507 || code.contains("Quota") => Quota,
         (429, _) | (_, "SlowDown" | "ServerBusy") => Throttled,
         // Another key would not help.
-        (
-            _,
-            "RequestTimeTooSkewed" | "InvalidObjectState" | "BlobArchived" | "BlobBeingRehydrated",
-        ) => Rejected,
+        (_, "RequestTimeTooSkewed") => Rejected,
+        (_, "InvalidObjectState" | "BlobArchived" | "BlobBeingRehydrated") => Archived,
+        _ if NO_OVERWRITES.contains(&code) => NoPermission,
         (403, _) => NoPermission,
         (408 | 409 | 500.., _) | (_, "RequestTimeout") => Server,
         _ => Rejected,
@@ -152,8 +160,9 @@ mod tests {
             (400, "ExpiredToken", BadCredentials),
             (400, "NotImplemented", Unsafe),
             (503, "SlowDown", Throttled),
-            (403, "InvalidObjectState", Rejected),
-            (409, "BlobArchived", Rejected),
+            (403, "InvalidObjectState", Archived),
+            (409, "BlobArchived", Archived),
+            (409, "BlobImmutableDueToPolicy", NoPermission),
             (502, "", Server),
         ] {
             assert_eq!(meaning(status, code, true), Meaning::Error(kind), "{status} {code}");

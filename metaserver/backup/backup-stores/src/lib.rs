@@ -4,8 +4,10 @@
 //!
 //! Inside, `cloud` and `directory` are the two kinds of `bucket`. `clients` builds the clients of
 //! the crate `object_store` from the `secrets`, `transport` sends their requests, and `failure`
-//! says what an error means.
+//! says what an error means. `answers` reads storage classes and ignored ranges. `parts` and
+//! `staged` are the unfinished objects of the two kinds.
 
+mod answers;
 mod any_store;
 mod bucket;
 mod clients;
@@ -14,6 +16,7 @@ mod directory;
 mod failure;
 mod parts;
 mod secrets;
+mod staged;
 mod transport;
 
 use std::path::PathBuf;
@@ -26,10 +29,9 @@ use metafs_backup::{
 use metafs_namespace::settings::{Location, TablestoreLocation};
 
 pub use any_store::AnyStore;
-pub use bucket::{Bucket, era_path};
+pub use bucket::{Bucket, Parts, era_path};
 use cloud::Cloud;
 use directory::Directory;
-pub use parts::Parts;
 pub use transport::requests;
 
 /// An instance of Tablestore, a bucket or a directory, with all backups in it.

@@ -1,53 +1,76 @@
-//! Writes a large object in parts. It appears only when the upload is completed.
+//! Writes a large object to S3, GCS or Azure in parts.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_backup::OperationError;
-use metafs_backup::objects::Reply;
-use object_store::MultipartUpload;
+use metafs_backup::objects::{IfExists, Reply};
+use metafs_backup::{OperationError, StoreError, retry_for};
+use object_store::MultipartId;
+use object_store::multipart::PartId;
+use object_store::path::Path;
+use parking_lot::Mutex;
 
-type Explain = Arc<dyn Fn(&object_store::Error) -> OperationError + Send + Sync>;
+use crate::bucket::Parts;
+use crate::cloud::Cloud;
 
-/// Dropping it before its completion aborts the upload, because stores charge for its parts.
-pub struct Parts {
-    upload: Option<Box<dyn MultipartUpload>>,
-    explain: Explain,
+/// Time in which the abort of an upload is repeated.
+const ABORT_TIME: Duration = Duration::from_secs(5);
+
+pub struct CloudParts {
+    cloud: Cloud,
+    path: Path,
+    id: MultipartId,
+    arrived: Mutex<BTreeMap<usize, PartId>>,
+    is_complete: AtomicBool,
 }
 
-impl Parts {
-    pub(crate) fn new(upload: Box<dyn MultipartUpload>, explain: Explain) -> Self {
-        Self { upload: Some(upload), explain }
+impl CloudParts {
+    pub async fn start(cloud: Cloud, path: Path) -> Result<Arc<dyn Parts>, OperationError> {
+        let created = cloud.client().await?.create_multipart(&path).await;
+        let id = created.map_err(|error| cloud.error("write to", &error))?;
+        Ok(Arc::new(Self { cloud, path, id, arrived: Mutex::default(), is_complete: false.into() }))
     }
+}
 
-    /// Sends the next part. All but the last one must have the same size, of at least 5 MiB.
-    pub fn put(&mut self, part: Bytes) -> Reply<'static, ()> {
-        let sending = self.upload.as_mut().map(|upload| upload.put_part(part.into()));
-        let explain = self.explain.clone();
+impl Parts for CloudParts {
+    fn put(&self, number: usize, _: u64, part: Bytes) -> Reply<'_, ()> {
         Box::pin(async move {
-            let Some(sending) = sending else { return Ok(()) };
-            sending.await.map_err(|error| explain(&error))
+            let client = self.cloud.client().await?;
+            let sent = client.put_part(&self.path, &self.id, number, part.into()).await;
+            let id = sent.map_err(|error| self.cloud.error("write to", &error))?;
+            self.arrived.lock().insert(number, id);
+            Ok(())
         })
     }
 
-    /// Creates or replaces the object. All parts must have arrived.
-    pub fn complete(mut self) -> Reply<'static, ()> {
+    fn complete(&self, if_exists: IfExists) -> Reply<'_, ()> {
+        let parts = Vec::from_iter(self.arrived.lock().values().cloned());
         Box::pin(async move {
-            if let Some(upload) = &mut self.upload {
-                upload.complete().await.map_err(|error| (self.explain)(&error))?;
-            }
-            drop(self.upload.take());
+            let client = self.cloud.completing_client(if_exists).await?;
+            let completed = client.complete_multipart(&self.path, &self.id, parts).await;
+            completed.map_err(|error| self.cloud.error("write to", &error))?;
+            self.is_complete.store(true, Relaxed);
             Ok(())
         })
     }
 }
 
-impl Drop for Parts {
+async fn abort(cloud: &Cloud, path: &Path, id: &MultipartId) -> Result<(), StoreError> {
+    let aborted = cloud.client().await?.abort_multipart(path, id).await;
+    aborted.map_err(|error| cloud.error("write to", &error).into_store_error())
+}
+
+impl Drop for CloudParts {
     fn drop(&mut self) {
-        if let Some(mut upload) = self.upload.take()
+        if !self.is_complete.load(Relaxed)
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
-            runtime.spawn(async move { upload.abort().await });
+            let (cloud, path, id) = (self.cloud.clone(), self.path.clone(), self.id.clone());
+            runtime.spawn(async move { retry_for(ABORT_TIME, || abort(&cloud, &path, &id)).await });
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Sends the requests of `object_store`, and turns each error into a [`Failure`].
 
 use std::error::Error;
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -13,6 +14,8 @@ use object_store::client::{
 };
 use reqwest::Certificate;
 
+use crate::answers::{self, ArchivedNames};
+use crate::bucket::MAX_RESPONSE;
 use crate::failure::{Failure, Meaning, causes};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -20,8 +23,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const TIMEOUT: Duration = Duration::from_secs(40);
 /// Longer than the time between heartbeats, and shorter than stores keep an idle connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
-/// Well above the largest row and the longest listing.
-const MAX_RESPONSE: usize = 8 << 20;
 /// The headers that say "create if absent".
 const CONDITIONS: [&str; 2] = ["if-none-match", "x-goog-if-generation-match"];
 
@@ -86,23 +87,53 @@ impl Transport {
     async fn exchange(&self, request: HttpRequest) -> Result<HttpResponse, Failure> {
         let (head, body) = request.into_parts();
         let host = head.uri.authority().map(ToString::to_string).unwrap_or_default();
-        let query = head.uri.query().unwrap_or_default().to_owned();
+        let is_listing = head.uri.query().is_some_and(answers::is_listing);
+        let wanted = answers::requested_range(&head.headers);
         let creates = CONDITIONS.iter().any(|name| head.headers.contains_key(*name));
         // A URL can have a token in its query.
         let failed = |error: reqwest::Error| no_response(&host, &error.without_url());
         let body = body.collect().await.map_err(|error| no_response(&host, &error))?.to_bytes();
         let response = self.send(http::Request::from_parts(head, body)).await.map_err(failed)?;
         let length = response.content_length().unwrap_or(0);
-        let (head, body) = http::Response::<reqwest::Body>::from(response).into_parts();
-        let body = receive(body, length).await.map_err(|error| no_response(&host, &*error))?;
-        if head.status.is_success() {
-            return match Failure::of_success(&host, &query, &body) {
-                Some(failure) => Err(failure),
-                None => Ok(HttpResponse::from_parts(head, body.into())),
-            };
+        let (mut head, body) = http::Response::<reqwest::Body>::from(response).into_parts();
+        let body = match wanted.and_then(|wanted| answers::narrow(&mut head, wanted)) {
+            Some(kept) if kept.is_empty() => {
+                let message = format!("{host} has an object that ends before the range");
+                return Err(Failure { meaning: Meaning::TooShort, message });
+            }
+            Some(kept) => receive_range(body, kept).await,
+            None => receive(body, length).await,
+        };
+        let body = body.map_err(|error| no_response(&host, &*error))?;
+        if !head.status.is_success() {
+            let text = String::from_utf8_lossy(&body);
+            return Err(Failure::of_response(&host, head.status, &text, creates));
         }
-        Err(Failure::of_response(&host, head.status, &String::from_utf8_lossy(&body), creates))
+        if is_listing {
+            let text = String::from_utf8_lossy(&body);
+            if let Some(failure) = Failure::of_listing(&host, &text) {
+                return Err(failure);
+            }
+            head.extensions.insert(ArchivedNames::of(&text));
+        }
+        Ok(HttpResponse::from_parts(head, body.into()))
     }
+}
+
+/// Keeps only a range of a body, which may have any size.
+async fn receive_range(
+    mut body: reqwest::Body,
+    range: Range<u64>,
+) -> Result<Bytes, Box<dyn Error + Send + Sync>> {
+    let (mut kept, mut position) = (Vec::new(), 0_u64);
+    while position < range.end {
+        let frame = body.frame().await.ok_or("the response has ended early")??;
+        let data = frame.into_data().unwrap_or_default();
+        let within = |at: u64| at.saturating_sub(position).min(data.len() as u64) as usize;
+        kept.extend_from_slice(&data[within(range.start)..within(range.end)]);
+        position += data.len() as u64;
+    }
+    Ok(kept.into())
 }
 
 /// Copies each piece of a body as it arrives. So the connection uses one small buffer again and

@@ -54,7 +54,7 @@ pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
 pub use restore::last_good::{explain as explain_damage, last_good_ms};
 pub use restore::{FailureKind, RestoreConfig, RestoreOutcome, copy, run_restore};
-pub use retry::{Outage, Random, Retrier};
+pub use retry::{Outage, Random, Retrier, retry_for};
 pub use rights::RestoredBackup;
 pub use store::{
     Area, Expect, Key, MAX_DELETES, MAX_VALUE, OperationError, Row, SHARDS, Store, StoreError,

@@ -1,6 +1,7 @@
 //! Retries operations on the store until they succeed, and reports what prevents them.
 //!
-//! The backup waits for its store as long as an outage lasts.
+//! The backup waits for its store as long as an outage lasts. Only the workers of the block backup
+//! give up, with [`retry_for`], because their leader repeats whole jobs.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -14,6 +15,37 @@ use crate::store::{OperationError, StoreError, StoreErrorKind};
 
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const LAST_PAUSE: Duration = Duration::from_secs(5);
+/// Attempts that a store gets if it answers, however long each takes.
+const MIN_ATTEMPTS: u32 = 3;
+
+/// The pause after so many failures in a row.
+fn pause_after(failures: u32, random: &Random) -> Duration {
+    random.jitter(FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(failures - 1)).min(LAST_PAUSE))
+}
+
+/// Repeats `attempt` for about `time` while its error is temporary, and never if `time` is zero.
+///
+/// # Errors
+/// That of the last attempt.
+pub async fn retry_for<T, F: Future<Output = Result<T, StoreError>>>(
+    time: Duration,
+    attempt: impl Fn() -> F,
+) -> Result<T, StoreError> {
+    let (started, mut failures) = (tokio::time::Instant::now(), 0);
+    loop {
+        let error = match attempt().await {
+            Err(error) if error.kind.is_temporary() && !time.is_zero() => error,
+            result => return result,
+        };
+        failures += 1;
+        let pause = pause_after(failures, &Random::default());
+        let is_owed = failures < MIN_ATTEMPTS && error.kind != StoreErrorKind::Unreachable;
+        if !is_owed && started.elapsed() + pause >= time {
+            return Err(error);
+        }
+        tokio::time::sleep(pause).await;
+    }
+}
 
 /// Random numbers for nonces and for the length of pauses. Reproducible tests use a fixed seed.
 #[derive(Clone)]
@@ -158,7 +190,7 @@ impl Retrier {
         O: FnMut() -> F,
         F: Future<Output = Result<T, OperationError>>,
     {
-        let mut pause = FIRST_PAUSE;
+        let mut failed = 0;
         let mut failures = Failures { retrier: self, number: None };
         let result = loop {
             match operation().await {
@@ -166,8 +198,8 @@ impl Retrier {
                 Err(OperationError::ConditionFailed) => break Err(ConditionFailed),
                 Err(OperationError::Store(error)) => failures.add(error),
             }
-            tokio::time::sleep(self.random.jitter(pause)).await;
-            pause = (pause * 2).min(LAST_PAUSE);
+            failed += 1;
+            tokio::time::sleep(pause_after(failed, &self.random)).await;
         };
         drop(failures);
         // This success must not hide another operation that keeps failing.

@@ -124,7 +124,15 @@ impl OperationError {
 
     /// Whether the store has understood the request and refuses it, as for an archived object.
     pub fn is_refused(&self) -> bool {
-        self.is(StoreErrorKind::NoPermission) || self.is(StoreErrorKind::Rejected)
+        matches!(self, Self::Store(error) if error.kind.is_refused())
+    }
+
+    /// For a caller to which a failed condition is an error like any other.
+    pub fn into_store_error(self) -> StoreError {
+        match self {
+            Self::Store(error) => error,
+            Self::ConditionFailed => StoreErrorKind::Rejected.error("the object exists"),
+        }
     }
 }
 
@@ -153,8 +161,18 @@ impl StoreErrorKind {
             Self::NoTable => Problem::NoCopy,
             Self::NoBucket => Problem::BucketMissing,
             Self::Unsafe => Problem::UnsafeStore,
-            Self::Server | Self::Rejected => Problem::Other,
+            Self::Server | Self::Rejected | Self::Archived => Problem::Other,
         }
+    }
+
+    /// Whether the same request may succeed in a moment.
+    pub fn is_temporary(self) -> bool {
+        matches!(self, Self::Unreachable | Self::Throttled | Self::Server)
+    }
+
+    /// See [`OperationError::is_refused`].
+    pub fn is_refused(self) -> bool {
+        matches!(self, Self::NoPermission | Self::Rejected | Self::Archived)
     }
 
     /// An error of this kind.
@@ -194,6 +212,8 @@ pub enum StoreErrorKind {
     NoTable,
     /// The store rejects the request as invalid.
     Rejected,
+    /// The object exists, but must be restored from an archive before it can be read.
+    Archived,
 }
 
 /// The operations that a backup needs. In an object store, the table is a prefix.

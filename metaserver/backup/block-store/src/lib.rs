@@ -5,7 +5,7 @@
 //!
 //! - `layout`: the names and the bytes of objects. Pure.
 //! - [`Buckets`] and [`Shelf`]: the requests to the stores, with timeouts and retries.
-//! - `reader` and `writer`: read and write one object.
+//! - `reader` and `writer`: read and write one object. `multipart` sends a large one.
 //! - [`garbage`]: deletes the objects that are no longer needed.
 //! - [`homes`]: other addresses of a store, and copies of it.
 //! - [`ObjectServer`]: reads objects for clients.
@@ -15,11 +15,14 @@
 pub mod garbage;
 pub mod homes;
 mod layout;
+mod multipart;
 mod pacer;
 mod reader;
 mod serving;
 mod shelf;
 mod sight;
+#[cfg(test)]
+mod store_faults;
 #[cfg(test)]
 mod tests;
 mod worker;

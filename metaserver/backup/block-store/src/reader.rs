@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_backup::{StoreError, StoreErrorKind, retry_for};
 use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
 use metafs_namespace::block_backup::{Eras, Mark};
 use metafs_namespace::blocks::Block;
@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::layout::{FRAME, Layout};
-use crate::shelf::{Buckets, Shelf, retry};
+use crate::shelf::{Buckets, Shelf};
 
 /// Frames of a request. A stream asks for the whole rest of its block even if it needs one byte,
 /// so requests start small, and grow as the consumer reads on.
@@ -74,7 +74,7 @@ impl Object {
         }
         let found = match all.len() {
             1 => Some(0),
-            _ => retry(retry_time, || Self::first_present(&all)).await?,
+            _ => retry_for(retry_time, || Self::first_present(&all)).await?,
         };
         let mut object = all.swap_remove(found.ok_or(ObjectError::Absent)?);
         object.shelf.retry_time = retry_time;
@@ -88,6 +88,9 @@ impl Object {
             match object.stored_sums().await {
                 Ok(_) => return Ok(Some(index)),
                 Err(ObjectError::Absent) => {}
+                Err(ObjectError::Store(error)) if error.kind == StoreErrorKind::Archived => {
+                    result = Err(error);
+                }
                 Err(_) if !object.must_answer => {}
                 Err(ObjectError::Store(error)) => result = result.and(Err(error)),
             }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{TryFutureExt as _, TryStreamExt as _, stream};
+use metafs_backup::StoreErrorKind::Archived;
 use metafs_frontend::block_store::{BlockStore, Pieces};
 use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_namespace::block_backup::Eras;
@@ -45,12 +46,14 @@ impl ObjectServer {
     fn explain(&self, id: u64, error: ObjectError) -> io::Error {
         let mut doubted = self.doubted.lock();
         // One block suffices to show an error of the store in the status.
-        let limit = if error == ObjectError::Absent { MAX_DOUBTS } else { 1 };
+        let is_general = matches!(&error, ObjectError::Store(error) if error.kind != Archived);
+        let limit = if is_general { 1 } else { MAX_DOUBTS };
         if doubted.len() < limit && doubted.insert(id) {
             tracing::warn!(block = id, ?error, "cannot read the object of a block");
         }
         io::Error::other(match error {
             ObjectError::Absent => "The object of the block is missing or damaged",
+            ObjectError::Store(_) if !is_general => "The store has archived the block's object",
             ObjectError::Store(_) => "The object store fails; the cluster's status has the cause",
         })
     }

@@ -1,4 +1,4 @@
-//! Sends requests for the objects of an era to a store, with timeouts and retries.
+//! Sends requests for the objects of an era to a store, by the rules of [`Requests`].
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -6,24 +6,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_backup::objects::{IfExists, Reply};
-use metafs_backup::{MAX_DELETES, OperationError, StoreError, StoreErrorKind};
-use metafs_backup_stores::{Bucket, Parts, Stores, era_path};
+use metafs_backup::objects::Requests;
+use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_backup_stores::{Bucket, Stores, era_path};
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::BlockPlace;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep, timeout};
 
 use crate::homes::Originals;
 use crate::layout::Layout;
+use crate::multipart::Multipart;
 
-/// Time for a request. A file system that hangs has no timeout of its own.
-const TIMEOUT: Duration = Duration::from_secs(45);
 /// Time in which a request that no client waits for is repeated. The leader repeats whole jobs.
 pub(crate) const SHORT_RETRY_TIME: Duration = Duration::from_secs(1);
-/// The object with the time of the last verification. Its absence shows that a store was emptied.
+/// The record with the time of the last verification. Its absence shows that a store was emptied.
 const VERIFIED: &str = "verified";
 /// Likewise for the last search for garbage.
 const SEARCHED: &str = "searched";
@@ -31,7 +29,7 @@ pub(crate) const PAGE: usize = 1000;
 /// Limit of the reads from one store at a time, and so of their file descriptors.
 const MAX_READS: usize = 32;
 
-type Connection = (Arc<dyn Bucket>, Arc<Semaphore>);
+type Connection = (Arc<dyn Bucket>, Requests, Arc<Semaphore>);
 
 /// The connections of a server to the stores with blocks.
 #[derive(Debug)]
@@ -68,8 +66,9 @@ impl Buckets {
     /// # Errors
     /// If the place is invalid.
     pub fn shelf(&self, place: &BlockPlace, era: u64) -> Result<Shelf, StoreError> {
-        let ((bucket, reads), path) = (self.connect(place)?, era_path(&place.prefix, era));
-        Ok(Shelf { bucket, reads, path, era, retry_time: SHORT_RETRY_TIME })
+        let ((bucket, requests, reads), path) =
+            (self.connect(place)?, era_path(&place.prefix, era));
+        Ok(Shelf { bucket, requests, reads, path, era, retry_time: SHORT_RETRY_TIME })
     }
 
     /// Like [`Self::shelves`], for an era that this cluster writes.
@@ -94,7 +93,8 @@ impl Buckets {
         let stores =
             Stores::connect(&place.location().map_err(invalid)?, self.credentials.clone())?;
         let bucket = stores.bucket().ok_or_else(|| invalid(format!("{place} is no bucket")))?;
-        let connection = (bucket, Arc::new(Semaphore::new(MAX_READS)));
+        let requests = Requests::new(bucket.clone());
+        let connection = (bucket, requests, Arc::new(Semaphore::new(MAX_READS)));
         known.push((place.clone(), connection.clone()));
         Ok(connection)
     }
@@ -104,6 +104,7 @@ impl Buckets {
 #[derive(Clone, Debug)]
 pub struct Shelf {
     bucket: Arc<dyn Bucket>,
+    requests: Requests,
     reads: Arc<Semaphore>,
     /// Ends with a slash.
     path: String,
@@ -112,32 +113,8 @@ pub struct Shelf {
     pub(crate) retry_time: Duration,
 }
 
-/// Limits the time of a request.
-pub(crate) async fn once<T>(request: Reply<'_, T>) -> Result<T, StoreError> {
-    match timeout(TIMEOUT, request).await {
-        Ok(Ok(value)) => Ok(value),
-        Ok(Err(OperationError::Store(error))) => Err(error),
-        Ok(Err(other)) => Err(StoreErrorKind::Server.error(other.to_string())),
-        Err(_) => Err(StoreErrorKind::Unreachable.error("the store of the blocks does not answer")),
-    }
-}
-
-/// Repeats `attempt` for up to `retry_time`, if its error may pass by itself.
-pub(crate) async fn retry<T, F: Future<Output = Result<T, StoreError>>>(
-    retry_time: Duration,
-    attempt: impl Fn() -> F,
-) -> Result<T, StoreError> {
-    use StoreErrorKind::{Server, Throttled, Unreachable};
-    let (deadline, mut pause) = (Instant::now() + retry_time, Duration::from_millis(100));
-    loop {
-        match attempt().await {
-            Err(StoreError { kind: Unreachable | Throttled | Server, .. })
-                if Instant::now() + pause < deadline => {}
-            result => return result,
-        }
-        sleep(pause).await;
-        pause = (pause * 2).min(Duration::from_secs(3));
-    }
+fn time_ms(record: &[u8]) -> Option<i64> {
+    String::from_utf8_lossy(record).trim().parse().ok()
 }
 
 impl Shelf {
@@ -149,24 +126,26 @@ impl Shelf {
         format!("{}{name}", self.path)
     }
 
+    fn requests(&self) -> Requests {
+        self.requests.retrying(self.retry_time)
+    }
+
     /// Reads a range. An object that is missing or too short gives fewer bytes.
     pub(crate) async fn get(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
-        let attempt = || {
-            once(Box::pin(async {
-                let _turn = self.reads.acquire().await;
-                self.bucket.get_range(self.whole(name), range.clone()).await
-            }))
+        let attempt = || async {
+            let _turn = self.reads.acquire().await;
+            self.bucket.get_range(self.whole(name), range.clone()).await
         };
-        Ok(retry(self.retry_time, attempt).await?.unwrap_or_default())
+        Ok(self.requests().send(attempt).await?.unwrap_or_default())
     }
 
+    /// Stores an object whose name always means the same bytes.
     pub(crate) async fn put(&self, name: &str, value: Bytes) -> Result<(), StoreError> {
-        let attempt = || once(self.bucket.put(self.whole(name), value.clone(), IfExists::Replace));
-        retry(self.retry_time, attempt).await
+        self.requests().put(&self.whole(name), value).await
     }
 
-    pub(crate) async fn put_parts(&self, name: &str) -> Result<Parts, StoreError> {
-        retry(self.retry_time, || once(self.bucket.put_parts(self.whole(name)))).await
+    pub(crate) async fn put_parts(&self, name: &str) -> Result<Multipart, StoreError> {
+        Multipart::start(self.bucket.clone(), self.requests(), self.whole(name)).await
     }
 
     pub(crate) async fn delete(
@@ -174,36 +153,68 @@ impl Shelf {
         names: impl IntoIterator<Item = String>,
     ) -> Result<(), StoreError> {
         let names = Vec::from_iter(names.into_iter().map(|name| self.whole(&name)));
-        for names in names.chunks(MAX_DELETES) {
-            retry(self.retry_time, || once(self.bucket.delete(names.to_vec()))).await?;
-        }
-        Ok(())
+        self.requests().delete(&names).await
     }
 
-    async fn time_ms(&self, name: &str) -> Result<Option<i64>, StoreError> {
-        Ok(String::from_utf8_lossy(&self.get(name, 0..32).await?).trim().parse().ok())
+    /// Deletes what killed writers have left in one of [`Self::directories`], or else in the era's.
+    pub(crate) async fn remove_leftovers(&self, directory: Option<&str>) -> Result<(), StoreError> {
+        let directory = directory.unwrap_or(&self.path);
+        self.requests().send(|| self.bucket.remove_leftovers(directory.to_owned())).await
+    }
+
+    /// Reads a small value that changes. It may be damaged, and is empty if it is archived.
+    pub async fn record(&self, name: &str) -> Result<Option<Bytes>, StoreError> {
+        self.requests().record(&self.whole(name)).await
+    }
+
+    /// It also works in a bucket that forbids overwrites.
+    pub async fn set_record(&self, name: &str, value: Bytes) -> Result<(), StoreError> {
+        self.requests().set_record(&self.whole(name), value).await
+    }
+
+    pub async fn delete_record(&self, name: &str) -> Result<(), StoreError> {
+        self.requests().delete_record(&self.whole(name)).await
     }
 
     pub async fn searched_ms(&self) -> Result<Option<i64>, StoreError> {
-        self.time_ms(SEARCHED).await
+        Ok(self.record(SEARCHED).await?.as_deref().and_then(time_ms))
     }
 
     pub async fn set_searched_ms(&self, time_ms: i64) -> Result<(), StoreError> {
-        self.put(SEARCHED, format!("{time_ms}\n").into()).await
+        self.set_record(SEARCHED, format!("{time_ms}\n").into()).await
+    }
+
+    /// Reads the time of some verification, or 0, usually with one request. `None`: there was none.
+    pub async fn verified_ms(&self) -> Result<Option<i64>, StoreError> {
+        let first = self.requests().peek_record(&self.whole(VERIFIED)).await?;
+        match first.as_deref().map(time_ms) {
+            Some(None) => self.read_verified_ms(Some(0)).await,
+            time => Ok(time.flatten()),
+        }
     }
 
     /// Reads the time of the last verification, in ms since the epoch.
-    pub async fn verified_ms(&self) -> Result<Option<i64>, StoreError> {
-        self.time_ms(VERIFIED).await
+    ///
+    /// The `known` time saves requests, and stands in for an archived one.
+    pub async fn last_verified_ms(&self, known: Option<i64>) -> Result<Option<i64>, StoreError> {
+        match self.verified_ms().await? {
+            first if first.is_none() || first == known => Ok(first),
+            _ => self.read_verified_ms(known).await,
+        }
+    }
+
+    async fn read_verified_ms(&self, if_archived: Option<i64>) -> Result<Option<i64>, StoreError> {
+        let last = self.record(VERIFIED).await?;
+        Ok(last.and_then(|last| if last.is_empty() { if_archived } else { time_ms(&last) }))
     }
 
     pub async fn set_verified_ms(&self, time_ms: i64) -> Result<(), StoreError> {
-        self.put(VERIFIED, format!("{time_ms}\n").into()).await
+        self.set_record(VERIFIED, format!("{time_ms}\n").into()).await
     }
 
     /// Lists the directories of the era, for [`Self::list`].
     pub async fn directories(&self) -> Result<Vec<String>, StoreError> {
-        retry(self.retry_time, || once(self.bucket.directories(self.path.clone()))).await
+        self.requests().send(|| self.bucket.directories(self.path.clone())).await
     }
 
     /// Lists a page of the versions whose objects have the right size. It starts `after` a name,
@@ -213,10 +224,29 @@ impl Shelf {
         directory: &str,
         after: Option<String>,
     ) -> Result<(Vec<Block>, Option<String>), StoreError> {
-        let attempt = || once(self.bucket.list(directory.to_owned(), after.clone(), PAGE));
+        self.page(directory, after, true).await
+    }
+
+    /// Like [`Self::list`], without the objects whose storage class is an archive.
+    pub async fn list_readable(
+        &self,
+        directory: &str,
+        after: Option<String>,
+    ) -> Result<(Vec<Block>, Option<String>), StoreError> {
+        self.page(directory, after, false).await
+    }
+
+    async fn page(
+        &self,
+        directory: &str,
+        after: Option<String>,
+        with_archived: bool,
+    ) -> Result<(Vec<Block>, Option<String>), StoreError> {
+        let attempt = || self.bucket.list(directory.to_owned(), after.clone(), PAGE);
         // A failure makes a long verification start again.
-        let page = retry(10 * self.retry_time, attempt).await?;
-        let versions = page.iter().filter_map(|entry| {
+        let page = self.requests.retrying(10 * self.retry_time).send(attempt).await?;
+        let wanted = page.iter().filter(|entry| with_archived || !entry.is_archived);
+        let versions = wanted.filter_map(|entry| {
             Layout::recognize(entry.name.strip_prefix(&self.path)?, entry.size)
         });
         Ok((versions.collect(), page.get(PAGE - 1).map(|last| last.name.clone())))

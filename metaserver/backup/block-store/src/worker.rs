@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, stream};
-use metafs_backup::StoreError;
+use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_frontend::catalog::{Catalog, Entry, Recency};
 use metafs_frontend::replicas::step_at;
 use metafs_hadoop_client::block_digest::BlockDigest;
@@ -32,7 +32,10 @@ struct Stop(JobResult);
 
 impl From<StoreError> for Stop {
     fn from(error: StoreError) -> Self {
-        Self(JobResult::StoreFailed(error.kind.problem(), error.message))
+        Self(match error.kind {
+            StoreErrorKind::Archived => JobResult::archived(error.message),
+            kind => JobResult::StoreFailed(kind.problem(), error.message),
+        })
     }
 }
 

@@ -1,16 +1,12 @@
 //! Writes the object of a block. It appears only with [`ObjectWriter::publish`].
 
 use metafs_backup::{StoreError, StoreErrorKind};
-use metafs_backup_stores::Parts;
 use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_namespace::blocks::Block;
-use tokio_util::task::AbortOnDropHandle;
 
 use crate::layout::{FRAME, Layout};
-use crate::shelf::{Shelf, once};
-
-/// Bytes of a part. A writer fills one while it sends another.
-const PART: usize = 8 << 20;
+use crate::multipart::{Multipart, PART};
+use crate::shelf::Shelf;
 
 pub struct ObjectWriter {
     shelf: Shelf,
@@ -19,16 +15,15 @@ pub struct ObjectWriter {
     written: u64,
     /// What is not sent yet. It contains all of the last frame.
     buffer: Vec<u8>,
-    sending: Option<AbortOnDropHandle<Result<(), StoreError>>>,
     /// `None` as long as one request suffices.
-    parts: Option<Parts>,
+    parts: Option<Multipart>,
 }
 
 impl ObjectWriter {
     pub fn new(shelf: Shelf, block: Block) -> Self {
         let layout = shelf.layout(block);
         let buffer = Vec::with_capacity(capacity(&layout));
-        Self { shelf, layout, written: 0, buffer, sending: None, parts: None }
+        Self { shelf, layout, written: 0, buffer, parts: None }
     }
 
     /// Adds the next bytes of the block.
@@ -52,22 +47,15 @@ impl ObjectWriter {
         if self.buffer.len() <= PART {
             return Ok(());
         }
-        self.await_part().await?;
         let mut parts = match self.parts.take() {
             Some(parts) => parts,
             None => self.shelf.put_parts(&self.layout.name).await?,
         };
         let mut next = Vec::with_capacity(capacity(&self.layout));
         next.extend(self.buffer.drain(PART..));
-        let request = parts.put(std::mem::replace(&mut self.buffer, next).into());
-        self.sending = Some(AbortOnDropHandle::new(tokio::spawn(once(request))));
+        parts.put(std::mem::replace(&mut self.buffer, next).into()).await?;
         self.parts = Some(parts);
         Ok(())
-    }
-
-    async fn await_part(&mut self) -> Result<(), StoreError> {
-        let Some(sending) = self.sending.take() else { return Ok(()) };
-        sending.await.map_err(|_| StoreErrorKind::Server.error("the server stops"))?
     }
 
     /// Creates or replaces the object.
@@ -78,12 +66,10 @@ impl ObjectWriter {
         self.layout.append_sums(sums, &mut self.buffer);
         self.send_full_part().await?;
         let last = std::mem::take(&mut self.buffer).into();
-        let Some(mut parts) = self.parts.take() else {
-            return self.shelf.put(&self.layout.name, last).await;
-        };
-        once(parts.put(last)).await?;
-        self.await_part().await?;
-        once(parts.complete()).await
+        match self.parts.take() {
+            Some(parts) => parts.publish(last).await,
+            None => self.shelf.put(&self.layout.name, last).await,
+        }
     }
 }
 

@@ -26,7 +26,7 @@ pub struct BlockBackupStatus {
     pub open_files: u64,
     /// Blocks that depend on an object in another backup or a former store.
     pub borrowed_blocks: u64,
-    /// Blocks whose object is missing or changed, and not replaced yet.
+    /// Blocks whose object is missing, changed or archived, and not replaced yet.
     pub damaged_blocks: u64,
     /// Blocks without a good replica on a live DataNode, which clients read from the store.
     pub only_in_store: u64,

@@ -54,6 +54,18 @@ pub enum JobResult {
     TransferFailed(String),
 }
 
+impl JobResult {
+    /// The object is archived. A leader of version 0.3.0 takes that for any error of the store.
+    pub fn archived(message: String) -> Self {
+        Self::StoreFailed(Problem::Damaged, message)
+    }
+
+    /// See [`Self::archived`].
+    pub fn is_archived(&self) -> bool {
+        matches!(self, Self::StoreFailed(Problem::Damaged, _))
+    }
+}
+
 /// Jobs for a worker. Without any, the leader only asks whether the worker is there.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -8,6 +8,7 @@
 
 #![warn(missing_docs)]
 
+pub mod archiving;
 mod backup;
 mod block_backup;
 pub mod block_catalog;

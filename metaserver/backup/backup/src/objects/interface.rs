@@ -24,6 +24,8 @@ pub struct Entry {
     /// The whole name.
     pub name: String,
     pub size: u64,
+    /// Its storage class is an archive. Only a read shows whether it is restored at present.
+    pub is_archived: bool,
 }
 
 /// A bucket. It displays its location.
@@ -43,4 +45,9 @@ pub trait Objects: Debug + Display + Send + Sync + 'static {
 
     /// Deletes objects. Those that do not exist are no error.
     fn delete(&self, names: Vec<String>) -> Reply<'_, ()>;
+
+    /// Deletes what killed writers have left in a directory. Only a file system has such files.
+    fn remove_leftovers(&self, _directory: String) -> Reply<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
 }

@@ -1,11 +1,15 @@
 //! Implements [`Store`] over any object store that can "create if absent".
 //!
 //! Each row is an object with the row's value. `docs/adr/0064-object-stores.md` has the reasons.
+//! [`Requests`] has the rules that the block backup follows too.
 
 mod interface;
 mod names;
 mod prefix;
 mod probe;
+mod records;
+mod repair;
+mod requests;
 mod revisions;
 mod table;
 
@@ -23,6 +27,7 @@ use tokio::time::Instant;
 pub use interface::{Entry, IfExists, Objects, Reply};
 pub use names::{DIRECTORIES, Name};
 use prefix::{PAGE, Prefix};
+pub use requests::{Content, Requests};
 
 use crate::frame::{Seal, TAG_DATA, TAG_SEAL, decode, encode};
 use crate::retry::Random;
@@ -95,6 +100,7 @@ impl ObjectBackup {
             if self.owed_probes.fetch_update(Relaxed, Relaxed, |owed| owed.checked_sub(1)).is_err()
             {
                 *self.probed.lock() = Some(Instant::now());
+                self.prefix.remove_leftovers().await;
             }
         }
         Ok(())

@@ -7,7 +7,8 @@ use bytes::Bytes;
 use tokio::time::timeout;
 
 use super::interface::{Entry, IfExists, Objects, Reply};
-use super::names::{META, Name};
+use super::names::{DIRECTORIES, META, Name};
+use super::requests::Requests;
 use crate::client::REQUEST_TIMEOUT;
 use crate::link::Link;
 use crate::store::{Area, OperationError};
@@ -18,6 +19,7 @@ pub const PAGE: usize = 1_000;
 #[derive(Clone, Debug)]
 pub struct Prefix {
     objects: Arc<dyn Objects>,
+    requests: Requests,
     /// Ends with a slash.
     path: String,
     reads: Link,
@@ -27,6 +29,7 @@ pub struct Prefix {
 impl Prefix {
     pub fn new(objects: Arc<dyn Objects>, prefix: &str) -> Self {
         Self {
+            requests: Requests::new(objects.clone()),
             objects,
             path: format!("{prefix}/"),
             reads: Link::default(),
@@ -49,8 +52,15 @@ impl Prefix {
     }
 
     pub fn put(&self, name: Name, value: Bytes, if_exists: IfExists) -> Reply<'_, ()> {
-        let (objects, whole) = (self.objects.clone(), self.whole(name));
-        let request = async move { objects.put(whole, value, if_exists).await };
+        let (requests, whole) = (self.requests.clone(), self.whole(name));
+        let request = async move {
+            match if_exists {
+                IfExists::Fail => requests.create(&whole, value).await,
+                IfExists::Replace => {
+                    requests.put(&whole, value).await.map_err(OperationError::Store)
+                }
+            }
+        };
         Box::pin(Self::transfer(&self.writes, name, Box::pin(request)))
     }
 
@@ -68,6 +78,17 @@ impl Prefix {
         timeout(REQUEST_TIMEOUT, self.objects.delete(names)).await?
     }
 
+    /// See [`Objects::remove_leftovers`]. They only take space, so a failure stops nothing.
+    pub async fn remove_leftovers(&self) {
+        for directory in DIRECTORIES {
+            let removal = self.objects.remove_leftovers(self.whole(directory));
+            if let Err(error) = self.requests.once(removal).await {
+                tracing::warn!(%error, "cannot delete the files of interrupted writes");
+                return;
+            }
+        }
+    }
+
     /// Like [`Objects::list`], with names and sizes. It skips the objects of others.
     pub async fn list(
         &self,
@@ -79,7 +100,7 @@ impl Prefix {
         let mut wanted = limit;
         while found.len() < limit {
             let page = self.page(start, after, wanted).await?;
-            found.extend(page.iter().filter_map(|Entry { name, size }| {
+            found.extend(page.iter().filter_map(|Entry { name, size, .. }| {
                 Some((Name::parse(name.strip_prefix(&self.path)?)?, *size))
             }));
             if page.len() < wanted {

@@ -172,6 +172,7 @@ pub async fn finish_deletion(
 
 /// Deletes all objects, and the tombstone last. It stops if a cluster begins a new backup.
 async fn clear(prefix: &Prefix, deleted: &(dyn Fn(u64) + Sync)) -> Result<(), OperationError> {
+    prefix.remove_leftovers().await;
     for directory in DIRECTORIES {
         loop {
             let mut names = prefix.names(directory, None, PAGE).await?;

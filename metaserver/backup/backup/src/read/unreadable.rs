@@ -8,6 +8,8 @@ use crate::retry::Retrier;
 use crate::store::{Key, OperationError, Row, Store, StoreErrorKind};
 
 const UNREADABLE: &str = "cannot be read: ";
+/// Follows it for an archived object. The backup stores its findings as text.
+pub const ARCHIVED: &str = "it is archived: ";
 
 /// A row is given up after so many refused reads. They follow each other without a pause.
 const MAX_REFUSED: u32 = 3;
@@ -34,7 +36,8 @@ pub async fn read_row(store: &dyn Store, retrier: &Retrier, key: Key) -> Result<
             }
             let limit = if error.is_refused() { MAX_REFUSED } else { MAX_ERRORS };
             if failures.fetch_add(1, Relaxed) + 1 >= limit {
-                return Ok(Err(DamagedRow::new(key, format!("{UNREADABLE}{error}"))));
+                let cause = if error.is(StoreErrorKind::Archived) { ARCHIVED } else { "" };
+                return Ok(Err(DamagedRow::new(key, format!("{UNREADABLE}{cause}{error}"))));
             }
             if !error.is_refused() {
                 return Err(error);

@@ -29,6 +29,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use metafs_types::UploadPhase;
+use metafs_types::archiving::Replacements;
 use metafs_types::wall_clock::now_ms;
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -236,9 +237,11 @@ async fn upload(
         });
         status.send_modify(|s| s.verification.interval_ms = config.verify_interval.map(millis));
         let findings = Mutex::<Findings>::default();
+        let replacements = Mutex::<Replacements>::default();
+        let known = (&findings, &replacements);
         loop {
             let session =
-                run_session(&*source, &*store, &config, &status, &retrier, &findings, &journal_end);
+                run_session(&*source, &*store, &config, &status, &retrier, known, &journal_end);
             let end = tokio::select! {
                 biased;
                 end = session => end,
@@ -338,7 +341,7 @@ async fn run_session(
     config: &UploadConfig,
     status: &watch::Sender<UploadStatus>,
     retrier: &Retrier,
-    findings: &Mutex<Findings>,
+    (findings, replacements): (&Mutex<Findings>, &Mutex<Replacements>),
     journal_end: &watch::Sender<session::JournalEnd>,
 ) -> SessionEnd {
     let taken = takeover::take_over(source, store, config, status, retrier, findings).await;
@@ -354,6 +357,7 @@ async fn run_session(
         status,
         retrier,
         findings,
+        replacements,
         suspect_base: Mutex::default(),
         ownership: &ownership,
         chain: start.chain,

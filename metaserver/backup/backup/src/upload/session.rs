@@ -1,6 +1,7 @@
 //! The state that the parts of a session share.
 
 use metafs_namespace::features::ADOPTION;
+use metafs_types::archiving::Replacements;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
@@ -60,6 +61,8 @@ pub struct Session<'a> {
     pub meta: watch::Sender<Meta>,
     /// What the verifications have found. Each [`Self::update`] stores it, from format 4 on.
     pub findings: &'a Mutex<Findings>,
+    /// The base backups that this leader has written because objects were archived.
+    pub replacements: &'a Mutex<Replacements>,
     /// The base backup that was the complete one when this session last found damage.
     pub suspect_base: Mutex<Option<u128>>,
 }

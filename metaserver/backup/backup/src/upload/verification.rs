@@ -1,13 +1,17 @@
 //! Verifies the backup at an interval and on request, and records what it finds.
 //!
 //! All damage makes a new base backup due. Damage in the current journal also ends the session, and
-//! the next one starts a new chain.
+//! the next one starts a new chain. The exception is [repeated archiving](metafs_types::archiving).
 
 use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
+use metafs_types::archiving::REPEATED;
+use tokio::time::Instant;
+
 use crate::meta::{Findings, FoundDamage, HISTORY, Meta};
+use crate::read::unreadable::ARCHIVED;
 use crate::retry::Retrier;
 use crate::store::{StoreError, StoreErrorKind};
 use crate::verify::{Damage, ReadError, Reading, verify};
@@ -34,7 +38,9 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     loop {
         wait_until_due(session, min_pause).await;
         progress(0);
-        config.verify_requested.send_replace(false);
+        if config.verify_requested.send_replace(false) && reports(session, REPEATED) {
+            session.replacements.lock().is_requested = true;
+        }
         let reading = Reading::new(config.scratch.clone(), &progress);
         min_pause = Duration::ZERO;
         match verify(session.store, &retrier, &reading).await {
@@ -58,17 +64,26 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
 /// Waits for the schedule or a request, and for a complete backup that is not known as damaged.
 async fn wait_until_due(session: &Session<'_>, min_pause: Duration) {
     let config = session.config;
+    if !reports(session, REPEATED) {
+        session.replacements.lock().is_requested = false;
+    }
     let scheduled = async {
         let Some(interval) = config.verify_interval else { return pending().await };
         let first = if session.source.format().has(HISTORY) { Duration::ZERO } else { SETTLE };
         let pause = session.findings.lock().due_in(interval, (config.now_ms)()).unwrap_or(first);
         tokio::time::sleep(pause.max(min_pause).min(interval)).await;
     };
+    let granted = async {
+        let pause = session.replacements.lock().due_in(Instant::now().into_std());
+        let Some(pause) = pause else { return pending().await };
+        tokio::time::sleep(pause.max(min_pause)).await;
+    };
     let mut requested = config.verify_requested.subscribe();
     tokio::select! {
         biased;
         _ = requested.wait_for(|requested| *requested) => {}
         () = scheduled => {}
+        () = granted => {}
     }
     let is_ready = |meta: &Meta| {
         let own = meta.base.as_ref().filter(|base| base.chain == session.chain);
@@ -78,10 +93,36 @@ async fn wait_until_due(session: &Session<'_>, min_pause: Duration) {
     session.wait_for_meta(is_ready).await;
 }
 
+/// Whether the message of the known damage contains `text`.
+fn reports(session: &Session<'_>, text: &str) -> bool {
+    session.findings.lock().damage.as_ref().is_some_and(|damage| damage.message.contains(text))
+}
+
+/// Decides whether this damage makes a new base backup due.
+fn replaces(session: &Session<'_>, damages: &[Damage]) -> bool {
+    if !damages.iter().all(|damage| damage.message.contains(ARCHIVED)) {
+        return true;
+    }
+    let (now, was_archived) = (Instant::now().into_std(), reports(session, ARCHIVED));
+    let mut replacements = session.replacements.lock();
+    if was_archived || replacements.has_any() {
+        return replacements.grant(now);
+    }
+    replacements.record(now);
+    true
+}
+
 async fn record_damage(session: &Session<'_>, damages: &[Damage]) -> Result<(), SessionEnd> {
     let current = damages.iter().find(|damage| damage.is_current);
     let message = current.or(damages.first()).map(|d| d.message.clone()).unwrap_or_default();
     tracing::error!(damage = message, "the backup is damaged");
+    if !replaces(session, damages) {
+        let (found_ms, message) = ((session.config.now_ms)(), format!("{REPEATED}: {message}"));
+        session.findings.lock().damage =
+            Some(FoundDamage { found_ms, message, base: None, chain: None, is_repeated: true });
+        session.update(|_| ()).await?;
+        return Ok(());
+    }
     let base = current.and_then(|damage| damage.base_id);
     let chain = current.filter(|damage| !damage.in_base).map(|_| session.chain);
     {

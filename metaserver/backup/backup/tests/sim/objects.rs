@@ -109,7 +109,12 @@ impl Bucket {
         let all =
             self.objects.range(start.to_owned()..).take_while(|(name, _)| name.starts_with(start));
         let page = all.filter(|(name, _)| Some(*name) > after).take(limit);
-        page.map(|(name, value)| Entry { name: name.clone(), size: value.len() as u64 }).collect()
+        page.map(|(name, value)| Entry {
+            name: name.clone(),
+            size: value.len() as u64,
+            is_archived: false,
+        })
+        .collect()
     }
 }
 

@@ -10,7 +10,6 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// Further garbage is listed by a later search.
 const MAX_ENTRIES: usize = 200_000;
 const ENTRY: usize = 32;
-pub const MAX_BYTES: u64 = (MAX_ENTRIES * ENTRY + 8) as u64;
 
 /// For the id, the stamp and the length of each object, a log index from which no state needs it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

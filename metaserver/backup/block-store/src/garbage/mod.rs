@@ -82,6 +82,9 @@ impl Collector {
             while let Some(next) = results.next().await {
                 result = result.and(next);
             }
+            if searches {
+                result = result.and(shelf.remove_leftovers(None).await);
+            }
         }
         result
     }
@@ -98,9 +101,13 @@ struct Pass<'a> {
 
 impl Pass<'_> {
     async fn run(&self, directory: String) -> Result<(), StoreError> {
+        let tidied = match self.searches {
+            true => self.shelf.remove_leftovers(Some(&directory)).await,
+            false => Ok(()),
+        };
         let name = format!("garbage-{}", directory.rsplit('/').nth(1).unwrap_or_default());
-        let bytes = self.shelf.get(&name, 0..list::MAX_BYTES).await?;
-        let saved = List::decode(&bytes, self.horizon);
+        let bytes = self.shelf.record(&name).await?;
+        let saved = List::decode(bytes.as_deref().unwrap_or_default(), self.horizon);
         let key = (self.horizon.lineage, directory);
         let unsaved = self.collector.unsaved.lock().get(&key).cloned();
         let former = unsaved.as_ref().unwrap_or(&saved);
@@ -108,16 +115,16 @@ impl Pass<'_> {
         self.count(next.as_ref().unwrap_or(former));
         let next = next?;
         let result = match next.len() {
-            0 if !bytes.is_empty() => self.shelf.delete([name]).await,
+            0 if bytes.is_some() => self.shelf.delete_record(&name).await,
             _ if next == saved => Ok(()),
-            _ => self.shelf.put(&name, next.encode(self.horizon)).await,
+            _ => self.shelf.set_record(&name, next.encode(self.horizon)).await,
         };
         let mut unsaved = self.collector.unsaved.lock();
         unsaved.remove(&key);
         if result.is_err() && unsaved.values().map(List::len).sum::<usize>() < MAX_UNSAVED {
             unsaved.insert(key, next);
         }
-        result
+        result.and(tidied)
     }
 
     /// Returns the garbage that remains.

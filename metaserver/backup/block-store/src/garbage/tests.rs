@@ -56,6 +56,15 @@ async fn garbage_goes_at_the_horizon_unless_it_is_needed_again_or_of_another_lin
 }
 
 #[tokio::test]
+async fn a_search_removes_the_file_of_a_killed_upload() {
+    let (root, shelves) = store([0]);
+    let leftover = root.path().join("p/blocks/0000000000000001/00/0-7-10#00000000000000000001");
+    fs::write(&leftover, "x").unwrap();
+    assert_eq!(pass(&shelves, State(10, &[0]), (1, 0), true).await, (0, 0));
+    assert!(!leftover.exists());
+}
+
+#[tokio::test]
 async fn a_damaged_list_deletes_nothing_and_a_long_one_is_deleted_whole() {
     let (root, shelves) = store((0..2001).map(|number| 256 * number));
     let list = root.path().join("p/blocks/0000000000000001/garbage-00");

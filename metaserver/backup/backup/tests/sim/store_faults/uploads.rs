@@ -1,6 +1,6 @@
 //! The owner is alive. It reports each fault of its store, and repairs what it can.
 
-use metafs_backup::StoreErrorKind::{NoPermission, Quota, Server, Unsafe};
+use metafs_backup::StoreErrorKind::{Archived, NoPermission, Quota, Server, Unsafe};
 
 use super::*;
 
@@ -51,6 +51,28 @@ async fn objects_that_cannot_be_read_are_reported_and_replaced() {
         site.write_for(1).await;
         site.assert_backed_up().await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn repeated_archiving_is_reported_and_replaced_only_on_request() {
+    let mut site = Site::new(1, None);
+    (site.config.max_journal_changes, site.config.verify_interval) = (u64::MAX, Some(10 * SECOND));
+    site.lead();
+    site.write_for(3).await;
+    for text in ["it is archived", "keeps archiving"] {
+        site.until(|status| status.synced() && status.verification.damage.is_none()).await;
+        let names = site.names("p/base/");
+        site.bucket().quirks.unreadable.extend(names.into_iter().map(|name| (name, Archived)));
+        site.until_damage(text).await;
+    }
+    let archived = site.names("p/base/");
+    site.lead();
+    sleep(100 * SECOND).await;
+    site.until_damage("keeps archiving").await;
+    assert!(site.names("p/base/").iter().all(|name| archived.contains(name)));
+    site.config.verify_requested.send_replace(true);
+    site.until(|status| status.verification.damage.is_none()).await;
+    site.assert_backed_up().await;
 }
 
 #[tokio::test(start_paused = true)]
