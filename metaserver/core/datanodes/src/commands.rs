@@ -73,7 +73,11 @@ impl State {
         let Some((block, keep)) = &deletion.keep else { return true };
         let holders = self.holders(block.id, now);
         let is_unchanged = |h: &Holder| h.replica == deletion.replica && self.uuid(h) == uuid;
-        let has_object = || self.leadership.iter().all(|own| !own.board.absent.contains(block.id));
+        let has_object = || {
+            self.leadership.iter().all(|own| {
+                !own.board.absent.contains(block.id) && !own.board.archived.contains(block.id)
+            })
+        };
         holders.iter().any(is_unchanged)
             && (!keep.is_empty() || has_object())
             && keep.iter().all(|storage| {

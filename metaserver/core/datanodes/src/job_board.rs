@@ -71,6 +71,12 @@ pub(crate) struct JobBoard {
     /// Blocks of which a worker has found no intact object. A read-only namespace cannot record
     /// that, and a block without a mark has no place for it.
     pub absent: BlockSet,
+    /// Blocks whose objects exist, but are archived.
+    pub archived: BlockSet,
+    /// Blocks that were uploaded again because of that.
+    pub replaced: BlockSet,
+    /// See [`crate::Datanodes::request_replacement`].
+    pub is_replacement_requested: bool,
     /// Blocks without a good replica, whose object a worker has read to its end.
     pub found: BlockSet,
     /// See [`crate::Datanodes::partly_stored`].

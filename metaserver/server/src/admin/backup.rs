@@ -19,6 +19,7 @@ pub async fn verify(State(admin): State<AdminState>) -> Result<Json<Done>, Admin
         Some(UploadPhase::Backfill | UploadPhase::Tailing) => {
             admin.server.backup().verify_requested.send_replace(true);
             admin.server.block_backup().request_verification();
+            admin.server.datanodes().request_replacement();
             admin.server.block_backup().garbage.lock().is_requested = true;
             return Ok(Json(Done::default()));
         }

@@ -51,6 +51,12 @@ pub(crate) struct Verification {
     pub is_running: bool,
     /// `None`: the marks cannot be trusted yet.
     pub verified_ms: Option<i64>,
+    /// The verification in the store does not count, because its leader knew of archived objects.
+    pub is_outdated: bool,
+    /// The store's record about those; `None`: it was not read yet.
+    pub archiving: Option<String>,
+    /// Verifications that have started since the last one ended.
+    pub attempts: u32,
     /// With the time of the first one.
     pub error: Option<(StoreError, Instant)>,
 }

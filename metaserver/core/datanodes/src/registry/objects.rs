@@ -106,10 +106,29 @@ impl Datanodes {
         let doubt = |board: &mut JobBoard| {
             board.doubted.insert_all(ids);
             board.doubted.insert_all(&board.absent);
+            board.doubted.insert_all(&board.archived);
             // Some of these have no mark, so no listing is compared with them.
             board.doubted.insert_all(&board.found);
         };
         self.with_board(doubt).is_some()
+    }
+
+    /// Lets archived objects be uploaded once more, if repeated archiving has stopped that.
+    pub fn request_replacement(&self) {
+        self.with_board(|board| board.is_replacement_requested = true);
+    }
+
+    /// Whether objects are archived, and some of the blocks that were uploaded again for that.
+    pub fn archiving(&self, limit: usize) -> Option<(bool, Vec<u64>)> {
+        let state = self.state.read();
+        let board = &state.leadership.as_ref()?.board;
+        let replaced = board.replaced.from(0).take(limit).collect();
+        Some((!board.archived.is_empty(), replaced))
+    }
+
+    /// Takes those blocks over from a former leader. Returns false if no manager runs.
+    pub fn recall_replaced(&self, ids: &[u64]) -> bool {
+        self.with_board(|board| board.replaced.extend(ids.iter().copied())).is_some()
     }
 
     /// Takes a batch of jobs. Each must come back through [`Self::finish_job`].

@@ -167,6 +167,7 @@ impl Link {
             };
             let has_failed = batch.results.iter().all(|result| {
                 matches!(result, JobResult::StoreFailed(..) | JobResult::TransferFailed(_))
+                    && !result.is_archived()
             });
             drop(batch);
             if has_failed {

@@ -40,6 +40,7 @@ impl Duty for Drain {
             if self.closed.is_some() {
                 // The disks are about to go, so the last verification is too old.
                 shared.request_verification();
+                member.server.datanodes().request_replacement();
             }
         }
         let drained = self.is_complete(member)?.then_some((term.number, started_ms));

@@ -1,5 +1,6 @@
 //! The leader's tasks for the block backup. The block manager plans the jobs.
 
+mod archiving;
 mod crew;
 mod dispatch;
 mod drain;

@@ -19,7 +19,7 @@ const STEP: usize = 16_384;
 /// Directories that are listed at a time.
 const LISTINGS: usize = 8;
 
-/// Returns the blocks whose objects are not listed, and a random `sample` of all that have one.
+/// Returns the blocks whose objects are not listed as readable, and a random `sample` of all.
 ///
 /// The marks are read first. So no object that is uploaded meanwhile seems to be missing.
 pub(super) async fn find_doubtful(
@@ -80,7 +80,7 @@ async fn tick_off(
     let list = |directory: String| async move {
         let mut after = None;
         loop {
-            let (mut versions, next) = shelf.list(&directory, after).await?;
+            let (mut versions, next) = shelf.list_readable(&directory, after).await?;
             versions.retain(|version| unseen.lock().contains(version.id));
             let seen = read(member, move |view, _| with_mark(view, &versions)).await?;
             unseen.lock().remove_all(&seen);

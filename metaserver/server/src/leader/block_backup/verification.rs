@@ -13,7 +13,7 @@ use parking_lot::MutexGuard;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{INTERVAL, sweep};
+use super::{INTERVAL, archiving, sweep};
 use crate::leader::runner::{Duty, Member, Step, Term};
 use crate::state::block_backup::Verification;
 use crate::state::now_ms;
@@ -21,6 +21,8 @@ use crate::state::now_ms;
 /// The time between two looks at the store, and the same after an error.
 const PAUSE: Duration = Duration::from_secs(10);
 const ERROR_PAUSE: Duration = Duration::from_secs(2);
+/// The latter doubles with each verification that fails, because listings cost money.
+const MAX_DOUBLINGS: u32 = 8;
 /// Objects that a verification reads whole.
 const SAMPLE: usize = 32;
 
@@ -75,8 +77,20 @@ fn published(member: &Member) -> MutexGuard<'_, Verification> {
 }
 
 async fn run(member: Member, plan: Plan) {
+    let buckets = &member.server.block_backup().buckets;
+    let shelf = plan.open.and_then(|era| buckets.own_shelf(&plan.eras, era).ok());
+    let save = async {
+        if let Some(shelf) = &shelf {
+            archiving::save(&member, shelf).await;
+        }
+    };
+    tokio::join!(watch(member.clone(), plan), save);
+}
+
+async fn watch(member: Member, plan: Plan) {
     let mut was_emptied = false;
     loop {
+        let attempts = published(&member).attempts;
         let (result, ended) = (look(&member, &plan, &mut was_emptied).await, Instant::now());
         let Err(error) = result else {
             published(&member).error = None;
@@ -94,6 +108,11 @@ async fn run(member: Member, plan: Plan) {
             known.error = Some((error, since));
         }
         sleep(ERROR_PAUSE).await;
+        let has_listed = published(&member).attempts > attempts;
+        let pause = ERROR_PAUSE * 2_u32.pow(attempts.min(MAX_DOUBLINGS));
+        while has_listed && ended.elapsed() < pause && !published(&member).is_requested {
+            sleep(INTERVAL).await;
+        }
     }
 }
 
@@ -128,8 +147,10 @@ async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
     let (buckets, datanodes) = (&member.server.block_backup().buckets, member.server.datanodes());
     let shelf = plan.open.map(|era| buckets.own_shelf(&plan.eras, era)).transpose()?;
     if let Some(shelf) = &shelf {
-        let verified_ms = shelf.verified_ms().await?;
-        published(member).verified_ms = verified_ms;
+        archiving::recall(member, shelf).await?;
+        let Verification { verified_ms, is_outdated, .. } = *published(member);
+        let verified_ms = shelf.last_verified_ms(verified_ms).await?;
+        published(member).verified_ms = verified_ms.filter(|_| !is_outdated);
     }
     let interval = member.node.settings().and_then(|all| all.backup()?.verify_interval());
     {
@@ -140,6 +161,7 @@ async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
         if !known.is_running {
             return Ok(());
         }
+        known.attempts += 1;
     }
     let doubtful = sweep::find_doubtful(member, &plan.eras, SAMPLE).await?;
     while !datanodes.doubt_with_absences(&doubtful) {
@@ -154,5 +176,6 @@ async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
     }
     let mut known = published(member);
     (known.is_running, known.verified_ms) = (false, Some(time_ms));
+    (known.is_outdated, known.attempts) = (false, 0);
     Ok(())
 }

@@ -95,6 +95,10 @@ impl Backup {
         {
             return None;
         }
+        if self.archived.blocks.contains(block.block.id) && !objects::lacks_replica(block, holders)
+        {
+            return None;
+        }
         let (board, id) = (&state.leadership.as_ref()?.board, block.block.id);
         (!board.absent.contains(id) && !board.held.contains_key(&id)).then_some(replicas)
     }

@@ -3,10 +3,12 @@
 //! The check of a block puts it into the queue of a [`Lane`]. When its turn comes, `orders` makes
 //! a job for a worker. A block has at most one job at a time, and is checked again after it.
 
+mod archived;
 mod evictions;
 mod failures;
 mod gate;
 mod orders;
+mod rechecks;
 mod results;
 mod waiting;
 
@@ -20,8 +22,10 @@ use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::BlockBackupStatus;
 
+use self::archived::Archived;
 use self::evictions::Evictions;
 use self::failures::Failures;
+use self::rechecks::Rechecks;
 use self::waiting::Waiting;
 use super::round::Round;
 use crate::block_set::{BlockQueue, BlockSet};
@@ -97,8 +101,8 @@ pub(super) struct Backup {
     /// Blocks and bytes.
     uploaded: (u64, u64),
     repaired: u64,
-    /// When the absent objects were last looked for, in a cluster without verifications.
-    last_search: Option<Instant>,
+    archived: Archived,
+    rechecks: Rechecks,
     proposals: Vec<BlockBackupOp>,
     /// A doubt has ended in this step, and the counts will show the result in the next one.
     has_uncounted_checks: bool,
@@ -117,7 +121,8 @@ impl Backup {
 
     /// Whether only the count of missing blocks can show that the store fails for a block.
     pub fn fails_unreported(&self, id: u64) -> bool {
-        !self.context.is_reported && self.store_failures.contains(id)
+        !self.context.is_reported
+            && (self.store_failures.contains(id) || self.archived.blocks.contains(id))
     }
 
     /// Starts a step. Returns whether all blocks must be checked.
@@ -184,6 +189,7 @@ impl Backup {
             &self.waiting.blocks,
             &self.borrowed,
             &self.damaged,
+            &self.archived.blocks,
             &self.doubted,
             &self.only_in_store,
             &self.evictions.blocks,
@@ -218,6 +224,9 @@ impl Backup {
         if block.is_none() || is_cut {
             board.absent.remove(id);
         }
+        if block.is_none() {
+            self.archived.forget(board, id);
+        }
         let is_in_store =
             block.is_some_and(|block| objects::is_in_store(block, inherited_stamp, Some(board)));
         let is_given_up = circumstances.is_written_off && lacks_replica && !is_in_store;
@@ -239,6 +248,10 @@ impl Backup {
         let is_cold =
             block.and_then(|block| self.tiered_replicas(state, block, holders)) == Some(0);
         self.loading.set(id, lacks_replica && is_in_store && !is_cold);
+        if let Some(block) = block.filter(|_| self.archived.blocks.contains(id)) {
+            let can_upload = self.can_upload(block, holders);
+            self.archived.count(id, can_upload, lacks_replica);
+        }
         let is_postponed = self.evict(state, round, id, block, holders);
         let lane = block.and_then(|block| self.lane(round, block, holders));
         match lane {
@@ -259,12 +272,14 @@ impl Backup {
             |block: &FileBlock| block.mark.is_some_and(|own| own.valid == block.block.length);
         let is_damaged = object.is_none() && finished.is_some_and(is_marked);
         let is_own = object.is_some_and(|mark| eras.is_own(mark.era));
-        let waiting = finished.filter(|_| *is_enabled && !is_own);
-        self.damaged.set(id, is_damaged && (*is_enabled || (*is_restored && is_absent)));
+        let is_archived = block.is_some() && self.archived.blocks.contains(id);
+        let waiting = finished.filter(|_| *is_enabled && (!is_own || is_archived));
+        let is_shown = *is_enabled || (*is_restored && (is_absent || is_archived));
+        self.damaged.set(id, (is_damaged || is_archived) && is_shown);
         let depends = (self.context.is_detached || !is_own)
             && !is_restored
             && self.only_in_store.contains(id);
-        self.borrowed.set(id, (waiting.is_some() || depends) && object.is_some());
+        self.borrowed.set(id, ((waiting.is_some() && !is_own) || depends) && object.is_some());
         match waiting {
             Some(FileBlock { block, .. }) => {
                 let is_fresh = self.changed.contains(id)
@@ -284,6 +299,9 @@ impl Backup {
         if self.can_upload(block, holders) && !self.only_in_store.contains(id) {
             // It ends a doubt too, and needs no former store.
             Some(upload)
+        } else if self.archived.blocks.contains(id) {
+            // Each other job would fail until the object is restored.
+            self.doubted.contains(id).then_some(Lane::Check)
         } else if self.doubted.contains(id) || self.unprobed.contains(id) {
             Some(Lane::Check)
         } else if self.loading.contains(id) && round.may_command && !round.awaits_reports {
@@ -302,6 +320,7 @@ impl Backup {
             && self.waiting.blocks.contains(id)
             && block.is_finished()
             && (has_source || self.borrowed.contains(id))
+            && self.archived.allows_upload(block, has_source)
     }
 
     pub fn take_proposals(&mut self) -> impl Iterator<Item = BlockOp> {
@@ -326,7 +345,7 @@ impl Backup {
             uploaded_blocks: self.uploaded.0,
             uploaded_bytes: self.uploaded.1,
             repaired_blocks: self.repaired,
-            problem: self.store_failures.report(now),
+            problem: self.store_failures.report(now).or_else(|| self.archived.problem(now)),
             transfer_problem: self.transfer_failures.report(now),
             ..BlockBackupStatus::default()
         };
@@ -336,7 +355,9 @@ impl Backup {
             is_probing: self.is_probing(),
             waiting_since: self.waiting.since(),
             has_backlog: self.waiting.has_backlog(),
-            has_doubts: !self.doubted.is_empty() || self.has_uncounted_checks,
+            has_doubts: !self.doubted.is_empty()
+                || self.has_uncounted_checks
+                || self.archived.is_replacing(),
         }
     }
 }

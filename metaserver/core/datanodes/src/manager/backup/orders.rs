@@ -98,7 +98,10 @@ impl Backup {
                 .or_else(|| self.upload(state, round, block, &holders))?,
             Lane::Fresh | Lane::Backlog => self.upload(state, round, block, &holders)?,
         };
-        let job = Job { block: block.block, mark: block.mark, task };
+        let mut job = Job { block: block.block, mark: block.mark, task };
+        if matches!(job.task, Task::Upload { .. }) && self.archived.is_due(id) {
+            job.mark.iter_mut().for_each(|mark| mark.is_damaged = true);
+        }
         let weight = weight(&job);
         state.leadership.as_mut()?.board.ready[lane as usize].push_back(job);
         self.busy.insert(id);

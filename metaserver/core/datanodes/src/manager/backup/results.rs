@@ -33,7 +33,6 @@ impl Backup {
         if is_changed {
             // The settings may name another store now.
             board.found = BlockSet::default();
-            board.doubted.insert_all(&board.absent);
         }
         if !self.context.is_restored {
             // A check allows the deletion of a bad replica only in the step after its result.
@@ -41,11 +40,11 @@ impl Backup {
             board.found.extend(due.from(0).filter(|id| found.contains(*id)));
             board.wanted.insert_all(&board.found);
         }
-        let pause = MAX_REST.saturating_mul(board.absent.len().clamp(1, 120) as u32);
-        if !self.context.is_enabled && now >= *self.last_search.get_or_insert(now) + pause {
-            self.last_search = Some(now);
+        if self.rechecks.are_due(board.absent.len() + board.archived.len(), now) || is_changed {
             board.doubted.insert_all(&board.absent);
+            board.doubted.insert_all(&board.archived);
         }
+        self.archived.advance(board, now);
         let age = self.store_failures.age(now).max(self.transfer_failures.age(now));
         if self.last_rest.is_none_or(|last| now >= last + (age / 8).clamp(MIN_REST, MAX_REST)) {
             self.last_rest = Some(now);
@@ -57,6 +56,7 @@ impl Backup {
         self.has_uncounted_checks = false;
         let mut marks = Vec::new();
         for (job, result) in take(&mut board.finished) {
+            self.archived.record(board, &job, &result, now);
             marks.extend(self.finish(board, job, result, now));
         }
         if !self.context.is_restored {
@@ -91,6 +91,13 @@ impl Backup {
         now: Instant,
     ) -> Option<(Block, Mark)> {
         let id = block.id;
+        if result.is_archived() {
+            self.forget_failures(id);
+            self.has_uncounted_checks |= self.doubted.remove(id);
+            let next = if task == Task::Check { &mut self.marked } else { &mut self.resting[0] };
+            next.insert(id);
+            return None;
+        }
         match &result {
             JobResult::StoreFailed(kind, why) => {
                 self.store_failures.insert(id, *kind, why.clone(), now)

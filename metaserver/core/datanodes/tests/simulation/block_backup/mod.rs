@@ -13,6 +13,7 @@ mod marks;
 mod races;
 mod site;
 mod store;
+mod unreadable;
 mod world;
 
 use metafs_datanodes::{BackupFacts, Datanodes, Lane};

@@ -46,6 +46,8 @@ pub struct Store {
     /// The list of the garbage of each era.
     pub lists: BTreeMap<u64, Bytes>,
     pub is_down: bool,
+    /// The blocks whose objects cannot be read until their next upload.
+    pub archived: BTreeSet<u64>,
     /// As when a check needs a former store that is gone.
     pub fails_checks: bool,
     /// The blocks of which a check has read an object.
@@ -92,6 +94,9 @@ impl Store {
                     .and_then(|d| d.read(*block))
                     .map_or(Stage::Done(refused), Stage::Read);
             }
+            (Stage::Taken, _) if self.archived.contains(&block.id) => {
+                JobResult::archived("archived".into())
+            }
             (_, Task::Check) => {
                 self.find(&eras, block, *mark).map_or(JobResult::Absent, |(mark, _)| {
                     self.checked.insert(block.id);
@@ -121,6 +126,7 @@ impl Store {
                 let first = self.published.entry(name).or_insert(bytes.clone());
                 assert!(*first == bytes, "{name:?} had other bytes before");
                 self.objects.insert(name, bytes);
+                self.archived.remove(&block.id);
                 JobResult::Stored(mark)
             }
         })

@@ -1,0 +1,124 @@
+//! Tracks the blocks whose objects the store has archived.
+//!
+//! Such a block counts as damaged until its object has been read. But it keeps its mark and is
+//! never lost, because a person can restore the object. [`metafs_types::archiving`] says how often
+//! it is uploaded again.
+
+use std::mem::take;
+use std::time::Instant;
+
+use metafs_namespace::blocks::FileBlock;
+use metafs_types::archiving::{REPEATED, Replacements};
+use metafs_types::block_jobs::{Job, JobResult, Task};
+use metafs_types::{Problem, ProblemReport};
+
+use crate::block_set::BlockSet;
+use crate::job_board::JobBoard;
+
+const ONLY_COPIES: &str = "the store has archived objects of blocks that have no replica. Restore \
+    them in the store, and give them a storage class that can be read";
+
+#[derive(Debug, Default)]
+pub(super) struct Archived {
+    /// The same as [`JobBoard::archived`]. The next sets are parts of it.
+    pub blocks: BlockSet,
+    /// They wait for an upload that is possible.
+    replaceable: BlockSet,
+    /// They were uploaded again, and wait for a read.
+    unconfirmed: BlockSet,
+    /// Their replacement was archived too. That stops the replacement of all.
+    repeated: BlockSet,
+    without_replica: BlockSet,
+    replacements: Replacements,
+    since: Option<Instant>,
+}
+
+impl Archived {
+    /// Starts a step.
+    pub fn advance(&mut self, board: &mut JobBoard, now: Instant) {
+        self.replacements.is_requested |= take(&mut board.is_replacement_requested);
+        self.replacements.is_requested &= !self.repeated.is_empty();
+        if self.replacements.grant(now) {
+            (self.repeated, board.replaced) = Default::default();
+            board.doubted.insert_all(&self.blocks);
+        }
+        self.since.take_if(|_| self.blocks.is_empty());
+    }
+
+    /// Takes the result of any job.
+    pub fn record(&mut self, board: &mut JobBoard, job: &Job, result: &JobResult, now: Instant) {
+        let id = job.block.id;
+        match (result, &job.task) {
+            _ if result.is_archived() => {
+                let is_new = self.unconfirmed.remove(id) || !self.blocks.contains(id);
+                if is_new && board.replaced.contains(id) {
+                    self.repeated.insert(id);
+                }
+                if self.blocks.is_empty() {
+                    tracing::warn!(block = id, "the store has archived the object of a block");
+                }
+                self.since.get_or_insert(now);
+                self.blocks.insert(id);
+                board.archived.insert(id);
+                board.absent.remove(id);
+            }
+            _ if !self.blocks.contains(id) => {}
+            (JobResult::Stored(_), Task::Check) | (JobResult::Absent, _) => self.remove(board, id),
+            (JobResult::Stored(_), _) => {
+                if self.repeated.is_empty() {
+                    self.replacements.record(now);
+                }
+                self.unconfirmed.insert(id);
+                board.replaced.insert(id);
+                board.doubted.insert(id);
+            }
+            _ => {}
+        }
+    }
+
+    fn remove(&mut self, board: &mut JobBoard, id: u64) {
+        if self.blocks.remove(id) {
+            let Self { replaceable, unconfirmed, repeated, without_replica, .. } = self;
+            for set in [&mut board.archived, replaceable, unconfirmed, repeated, without_replica] {
+                set.remove(id);
+            }
+        }
+    }
+
+    /// For a block that no longer exists.
+    pub fn forget(&mut self, board: &mut JobBoard, id: u64) {
+        self.remove(board, id);
+        board.replaced.remove(id);
+    }
+
+    /// Takes the result of the check of an archived block.
+    pub fn count(&mut self, id: u64, can_upload: bool, lacks_replica: bool) {
+        self.replaceable.set(id, can_upload);
+        self.without_replica.set(id, lacks_replica);
+    }
+
+    /// Whether the next upload of a block must write all its bytes again.
+    pub fn is_due(&self, id: u64) -> bool {
+        self.blocks.contains(id) && self.repeated.is_empty() && !self.unconfirmed.contains(id)
+    }
+
+    /// Bytes that no object has yet are uploaded in any case.
+    pub fn allows_upload(&self, block: &FileBlock, has_replica: bool) -> bool {
+        let id = block.block.id;
+        !self.blocks.contains(id)
+            || (has_replica && (self.is_due(id) || block.backed_up().is_none()))
+    }
+
+    pub fn is_replacing(&self) -> bool {
+        !self.replaceable.is_empty() && self.repeated.is_empty()
+    }
+
+    /// What only a person can end.
+    pub fn problem(&self, now: Instant) -> Option<ProblemReport> {
+        let causes = [(&self.without_replica, ONLY_COPIES), (&self.repeated, REPEATED)];
+        let texts = causes.iter().filter(|(blocks, _)| !blocks.is_empty()).map(|(_, text)| *text);
+        let message = Vec::from_iter(texts).join("; ");
+        let seconds = now.duration_since(self.since?).as_secs();
+        (!message.is_empty()).then_some(ProblemReport { kind: Problem::Other, message, seconds })
+    }
+}

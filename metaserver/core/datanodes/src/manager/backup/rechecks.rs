@@ -1,0 +1,52 @@
+//! Decides when the objects that were missing, damaged or archived are looked at again.
+
+use std::time::{Duration, Instant};
+
+/// The pause is a quarter of the time since the last new fault, within these bounds.
+const MIN_PAUSE: Duration = Duration::from_secs(5);
+const MAX_PAUSE: Duration = Duration::from_secs(3600);
+/// Many objects make it longer, so that no more than these are checked in a second.
+const PER_SECOND: u64 = 10;
+
+#[derive(Debug, Default)]
+pub(super) struct Rechecks {
+    objects: u64,
+    /// When their number has last grown, and when they were last checked.
+    times: Option<(Instant, Instant)>,
+}
+
+impl Rechecks {
+    /// Takes the number of such objects at each step.
+    pub fn are_due(&mut self, objects: u64, now: Instant) -> bool {
+        let before = std::mem::replace(&mut self.objects, objects);
+        if objects == 0 {
+            self.times = None;
+            return false;
+        }
+        let (grown, checked) = self.times.get_or_insert((now, now));
+        if objects > before {
+            *grown = now;
+        }
+        let pause = (checked.saturating_duration_since(*grown) / 4).clamp(MIN_PAUSE, MAX_PAUSE);
+        let is_due = now >= *checked + pause.max(Duration::from_secs(objects / PER_SECOND));
+        if is_due {
+            *checked = now;
+        }
+        is_due
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_grow_with_the_age_and_the_number_of_the_faults() {
+        for (objects, first, most) in [(1, 5, 60), (100_000, 10_000, 8)] {
+            let (mut rechecks, start) = (Rechecks::default(), Instant::now());
+            let is_due = |at: &u64| rechecks.are_due(objects, start + Duration::from_secs(*at));
+            let times = Vec::from_iter((0..86_400).filter(is_due));
+            assert!(times[0] == first && times.len() <= most, "{times:?}");
+        }
+    }
+}
