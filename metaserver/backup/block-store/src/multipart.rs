@@ -45,10 +45,15 @@ impl Multipart {
         Ok(Self { bucket, requests, name, parts, sending: None, size: 0, hash })
     }
 
+    /// Waits for the part that is being sent, which frees its memory.
+    pub async fn flush(&mut self) -> Result<(), StoreError> {
+        let former = self.sending.take();
+        self.await_part(former).await
+    }
+
     /// Waits for the former part, and starts to send one of [`PART`] bytes.
     pub async fn put(&mut self, part: Bytes) -> Result<(), StoreError> {
-        let former = self.sending.take();
-        self.await_part(former).await?;
+        self.flush().await?;
         self.sending = self.send(part);
         Ok(())
     }

@@ -53,10 +53,10 @@ impl Buckets {
         let unknown = || StoreErrorKind::Rejected.error(format!("the era {era} is unknown"));
         let name = eras.get(era).ok_or_else(unknown)?.name;
         let open = |place: &BlockPlace| -> Result<Shelf, StoreError> {
-            Ok(Shelf {
-                bucket: self.originals.open(self, eras, place)?,
-                ..self.shelf(place, name)?
-            })
+            let (bucket, shelf) =
+                (self.originals.open(self, eras, place)?, self.shelf(place, name)?);
+            let requests = shelf.requests.through(bucket.clone());
+            Ok(Shelf { bucket, requests, ..shelf })
         };
         eras.places(era).map(open).collect()
     }

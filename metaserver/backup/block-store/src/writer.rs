@@ -51,6 +51,7 @@ impl ObjectWriter {
             Some(parts) => parts,
             None => self.shelf.put_parts(&self.layout.name).await?,
         };
+        parts.flush().await?;
         let mut next = Vec::with_capacity(capacity(&self.layout));
         next.extend(self.buffer.drain(PART..));
         parts.put(std::mem::replace(&mut self.buffer, next).into()).await?;

@@ -27,7 +27,7 @@ use tokio::time::Instant;
 pub use interface::{Entry, IfExists, Objects, Reply};
 pub use names::{DIRECTORIES, Name};
 use prefix::{PAGE, Prefix};
-pub use requests::{Content, Requests};
+pub use requests::{Content, Requests, once};
 
 use crate::frame::{Seal, TAG_DATA, TAG_SEAL, decode, encode};
 use crate::retry::Random;

@@ -8,7 +8,7 @@ use tokio::time::timeout;
 
 use super::interface::{Entry, IfExists, Objects, Reply};
 use super::names::{DIRECTORIES, META, Name};
-use super::requests::Requests;
+use super::requests::{Requests, once};
 use crate::client::REQUEST_TIMEOUT;
 use crate::link::Link;
 use crate::store::{Area, OperationError};
@@ -82,7 +82,7 @@ impl Prefix {
     pub async fn remove_leftovers(&self) {
         for directory in DIRECTORIES {
             let removal = self.objects.remove_leftovers(self.whole(directory));
-            if let Err(error) = self.requests.once(removal).await {
+            if let Err(error) = once(removal).await {
                 tracing::warn!(%error, "cannot delete the files of interrupted writes");
                 return;
             }

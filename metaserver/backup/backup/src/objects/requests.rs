@@ -19,6 +19,16 @@ use crate::store::{MAX_DELETES, OperationError, StoreError, StoreErrorKind};
 /// Time for a request. A file system that hangs has no timeout of its own.
 const TIMEOUT: Duration = Duration::from_secs(45);
 
+/// Limits the time of one attempt.
+pub async fn once<T>(
+    request: impl Future<Output = Result<T, OperationError>>,
+) -> Result<T, StoreError> {
+    match timeout(TIMEOUT, request).await {
+        Ok(result) => result.map_err(OperationError::into_store_error),
+        Err(_) => Err(StoreErrorKind::Unreachable.error("the store does not answer")),
+    }
+}
+
 /// The bytes for an object. Each method may be called more than once.
 pub trait Content: Sync {
     /// Sends the request that makes the object appear.
@@ -80,23 +90,18 @@ impl Requests {
         Self { retry_time, ..self.clone() }
     }
 
+    /// Sends all requests through a wrapper of the same bucket.
+    #[must_use]
+    pub fn through(&self, objects: Arc<dyn Objects>) -> Self {
+        Self { objects, ..self.clone() }
+    }
+
     /// Sends any request, with the timeout and the retries.
     pub async fn send<T, F: Future<Output = Result<T, OperationError>>>(
         &self,
         request: impl Fn() -> F,
     ) -> Result<T, StoreError> {
-        retry_for(self.retry_time, || self.once(request())).await
-    }
-
-    pub(super) async fn once<T>(
-        &self,
-        request: impl Future<Output = Result<T, OperationError>>,
-    ) -> Result<T, StoreError> {
-        let silent = || format!("{} does not answer", self.objects);
-        match timeout(TIMEOUT, request).await {
-            Ok(result) => result.map_err(OperationError::into_store_error),
-            Err(_) => Err(StoreErrorKind::Unreachable.error(silent())),
-        }
+        retry_for(self.retry_time, || once(request())).await
     }
 
     /// See [`Objects::get`].

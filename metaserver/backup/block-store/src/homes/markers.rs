@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_backup::objects::{Entry, IfExists, Reply};
-use metafs_backup::{Random, StoreError};
+use metafs_backup::objects::{Entry, Reply, Requests, once};
+use metafs_backup::{Random, StoreError, retry_for};
 use metafs_backup_stores::{Bucket, era_path};
 use metafs_namespace::block_backup::Likeness;
 use metafs_namespace::settings::BlockPlace;
 use tokio::time::timeout;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::shelf::{Buckets, PAGE, SHORT_RETRY_TIME, once, retry};
+use crate::shelf::{Buckets, PAGE, SHORT_RETRY_TIME};
 
 /// How long a former address may take for a small request.
 pub(super) const SILENCE: Duration = Duration::from_secs(5);
@@ -22,7 +22,7 @@ pub(super) const SILENCE: Duration = Duration::from_secs(5);
 const ROUNDS: usize = 3;
 
 pub(super) async fn send<'a, T>(request: impl Fn() -> Reply<'a, T>) -> Result<T, StoreError> {
-    retry(SHORT_RETRY_TIME, || once(request())).await
+    retry_for(SHORT_RETRY_TIME, || once(request())).await
 }
 
 /// The directory of an era at one place.
@@ -61,12 +61,8 @@ impl EraDirectory {
 
     async fn put(&self, name: &str, text: &str) -> Result<(), StoreError> {
         let value = Bytes::from(format!("{text}\n"));
-        let put = |if_exists| self.bucket.put(self.whole(name), value.clone(), if_exists);
-        // Some stores know no condition, and the policy of others demands one.
-        match send(|| put(IfExists::Replace)).await {
-            Err(error) => send(|| put(IfExists::Fail)).await.map_err(|_| error),
-            Ok(()) => Ok(()),
-        }
+        let requests = Requests::new(self.bucket.clone()).retrying(SHORT_RETRY_TIME);
+        requests.put(&self.whole(name), value).await
     }
 
     /// Returns whether it has succeeded. A backup works without the right to delete.

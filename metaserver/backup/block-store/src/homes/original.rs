@@ -88,7 +88,7 @@ impl Original {
         &'a self,
         request: impl Fn() -> Reply<'a, T> + Send + Sync + 'a,
     ) -> Reply<'a, T> {
-        use StoreErrorKind::{Server, Throttled, Unreachable};
+        use StoreErrorKind::{Archived, Server, Throttled, Unreachable};
         Box::pin(async move {
             if !self.is_copied().await {
                 return request().await;
@@ -99,6 +99,7 @@ impl Original {
             }
             match timeout(SILENCE, send(request)).await {
                 Ok(Ok(found)) => return Ok(found),
+                Ok(Err(error)) if error.kind == Archived => return Err(error.into()),
                 // Each further block would wait as long.
                 Ok(Err(StoreError { kind: Server | Throttled | Unreachable, .. })) | Err(_) => {
                     tracing::warn!(store = %self, "the original of the store does not answer");
@@ -146,7 +147,7 @@ impl Bucket for Original {
         self.search(move || self.bucket.get_range(name.clone(), range.clone()))
     }
 
-    fn put_parts(&self, _: String) -> Reply<'_, Parts> {
+    fn put_parts(&self, _: String) -> Reply<'_, Arc<dyn Parts>> {
         self.refuse()
     }
 }

@@ -158,7 +158,7 @@ impl Bucket {
         };
         self.objects.insert(name.clone(), value);
         self.archived.remove(name);
-        // Probes and claims have new names at each attempt, so they would never pass.
+        // Probes and locks have new names at each attempt, so they would never pass.
         if self.has(Fault::LosesAnswers)
             && !name.contains("probe")
             && !name.contains("repair")
