@@ -183,6 +183,7 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         finished_ms,
         target_time_ms,
         target_applied_before,
+        complete: _,
         blocks,
         settings_differences,
     } = recovery;

@@ -36,6 +36,8 @@ pub struct Contents {
     /// The target time, as text, of the last cluster that went back and continued the backup.
     pub applied_target: Option<String>,
     pub blocks: Option<BlockObjects>,
+    /// The latest complete time of `backup`, unless it was withdrawn.
+    pub complete: Option<metafs_types::CompleteTime>,
 }
 
 /// Lists the backups under the store's prefix; `None`: there is no table, or it is empty.
@@ -111,6 +113,7 @@ fn outline_of(meta: &Meta) -> Contents {
         owner: meta.owner.cluster.clone(),
         activity: meta.owner.activity,
         blocks: meta.blocks.clone(),
+        complete: None,
         heartbeat: (meta.revision, meta.owner.nonce),
         backup: meta.backup().map(|(base, chain)| without_totals(base, chain)),
         replaced: replaced.map(|old| (without_totals(&old.base, &old.chain), old.age_ms)).collect(),

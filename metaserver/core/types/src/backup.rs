@@ -324,6 +324,9 @@ pub struct RecoveryStatus {
     /// The backup had gone back to the target time before, so its latest state is restored.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub target_applied_before: bool,
+    /// The latest complete time of the backup that is restored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub complete: Option<crate::CompleteTime>,
     /// What going back in time costs. The leader reports it until the cluster is opened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocks: Option<RestoredBlocks>,

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{BackupStatus, ProblemReport};
+use crate::{BackupStatus, CompleteStatus, ProblemReport};
 
 /// What the loss of all DataNodes would cost now.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,6 +14,8 @@ pub struct BlockBackupStatus {
     pub location: String,
     /// Whether the backup has an object of every block that was finished five seconds ago.
     pub synced: bool,
+    /// The complete time. `None` unless blocks are uploaded at format 6 or later.
+    pub complete: Option<CompleteStatus>,
     /// The leader has not checked all blocks and their store yet, so the counts may be too low.
     pub counting: bool,
     /// Finished blocks that wait for their upload.

@@ -13,6 +13,7 @@ mod backup;
 mod block_backup;
 pub mod block_catalog;
 pub mod block_jobs;
+mod complete;
 mod continuation;
 mod datanodes;
 mod integrity;
@@ -43,6 +44,7 @@ pub use backup::{
     UploadPhase, UploadStatus,
 };
 pub use block_backup::{BlockBackupStatus, DrainState, TieredTree};
+pub use complete::{CompleteStatus, CompleteTime};
 pub use continuation::Continuation;
 pub use datanodes::{
     AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, MAX_DATANODE_REPLICAS, Orphan,

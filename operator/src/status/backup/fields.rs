@@ -159,6 +159,7 @@ pub fn recovery(
         finished_ms,
         target_time_ms: _,
         target_applied_before: _,
+        complete: _,
         blocks: _,
         settings_differences: _,
     } = recovery;

@@ -66,6 +66,7 @@ pub mod tests {
             owner: Cluster { id: "owner".into(), name: "name-owner".into() },
             activity: Activity::Uploading,
             heartbeat: (1, 1),
+            complete: None,
             applied_target: None,
             blocks: None,
             backup: of.map(backup),
