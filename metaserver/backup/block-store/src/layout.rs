@@ -1,6 +1,6 @@
 //! The names and the bytes of objects. Pure.
 //!
-//! An object has the bytes of a block in frames of 64 KiB, and then a frame with its checksums for
+//! An object has the bytes of a piece in frames of 64 KiB, and then a frame with its checksums for
 //! Hadoop. A hash follows each frame. It covers the object's name and the frame's place too, so any
 //! range is read and verified with one request.
 
@@ -9,17 +9,18 @@ use std::ops::Range;
 use bytes::{Buf as _, BufMut as _, Bytes};
 use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_hadoop_proto::hdfs::ChecksumProto;
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::Piece;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// Bytes of a block in each frame but its last.
+/// Bytes of a piece in each frame but its last.
 pub const FRAME: u64 = 64 << 10;
 const HASH: u64 = 8;
 /// Bytes of the checksums: this layout's version, the kind of CRC, the MD5 and the CRC.
 const SUMS: u64 = 1 + 5 + 16 + 4;
 const VERSION: u8 = 1;
+const END_DIGITS: usize = 20;
 
-/// The object of one version of a block in one era.
+/// The object of one piece of a block in one era.
 #[derive(Clone, Debug)]
 pub struct Layout {
     /// The name within the era. Its first part spreads the objects over 256 directories.
@@ -29,25 +30,38 @@ pub struct Layout {
 }
 
 impl Layout {
-    pub fn new(era: u64, Block { id, generation_stamp, length }: Block) -> Self {
-        let name = format!("{:02x}/{id}-{generation_stamp}-{length}", id % 256);
-        Self { seed: xxh3_64(format!("{era:016x}/{name}").as_bytes()), name, length }
+    /// A piece that starts after 0 has its start before the digits of its end.
+    pub fn new(era: u64, piece: Piece) -> Self {
+        let Piece { block, line, start, end } = piece;
+        let range = if start == 0 { end.to_string() } else { format!("{start}{end:0END_DIGITS$}") };
+        let name = format!("{}{line}-{range}", Self::prefix(block));
+        let seed = xxh3_64(format!("{era:016x}/{name}").as_bytes());
+        Self { name, length: piece.length(), seed }
     }
 
-    /// Returns the version that an entry of a listing has, unless its name or its size is wrong.
-    pub fn recognize(name: &str, size: u64) -> Option<Block> {
-        let mut numbers = name.split_once('/')?.1.split('-').map(|text| text.parse().ok());
-        let (id, generation_stamp, length) = (numbers.next()??, numbers.next()??, numbers.next()??);
-        let block = Block { id, generation_stamp, length };
-        let layout = Self::new(0, block);
-        (layout.name == name && layout.sums_range().end == size).then_some(block)
+    /// The start of the names of all pieces of a block.
+    pub fn prefix(block: u64) -> String {
+        format!("{:02x}/{block}-", block % 256)
+    }
+
+    /// Returns the piece that an entry of a listing has, unless its name or its size is wrong.
+    pub fn recognize(name: &str, size: u64) -> Option<Piece> {
+        let mut numbers = name.split_once('/')?.1.split('-');
+        let (block, line, range) = (numbers.next()?, numbers.next()?, numbers.next()?);
+        let (start, end) = range.split_at_checked(range.len().saturating_sub(END_DIGITS))?;
+        let [block, line, start, end] =
+            [block, line, start, end].map(|text| text.parse::<u64>().ok());
+        let piece = Piece { block: block?, line: line?, start: start.unwrap_or(0), end: end? };
+        let layout = Self::new(0, piece);
+        let is_possible = piece.start < piece.end && i64::try_from(piece.end).is_ok();
+        (is_possible && layout.name == name && layout.sums_range().end == size).then_some(piece)
     }
 
     fn frames(&self) -> u64 {
         self.length.div_ceil(FRAME)
     }
 
-    /// Where frames of the block are in the object.
+    /// Where frames of the piece are in the object.
     pub fn range(&self, frames: Range<u64>) -> Range<u64> {
         let start = |at: u64| at.saturating_mul(FRAME).min(self.length).saturating_add(at * HASH);
         start(frames.start)..start(frames.end)

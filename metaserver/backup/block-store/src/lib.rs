@@ -6,12 +6,15 @@
 //! - `layout`: the names and the bytes of objects. Pure.
 //! - [`Buckets`] and [`Shelf`]: the requests to the stores, with timeouts and retries.
 //! - `reader` and `writer`: read and write one object. `multipart` sends a large one.
+//! - `finder` and `contents`: find the pieces of a block, and read it from them.
 //! - [`garbage`]: deletes the objects that are no longer needed.
 //! - [`homes`]: other addresses of a store, and copies of it.
 //! - [`ObjectServer`]: reads objects for clients.
 //! - [`StoreProbe`]: whether a worker sees the leader's store.
 //! - [`Worker`]: does the leader's jobs, within the bandwidth of its `pacer`.
 
+mod contents;
+mod finder;
 pub mod garbage;
 pub mod homes;
 mod layout;

@@ -1,4 +1,4 @@
-//! Finds the object of a block, and reads a range of it ahead of its consumer.
+//! Reads a range of one object ahead of its consumer.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -6,15 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use metafs_backup::{StoreError, StoreErrorKind, retry_for};
-use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
-use metafs_namespace::block_backup::{Eras, Mark};
-use metafs_namespace::blocks::Block;
+use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_hadoop_client::block_digest::BlockSums;
+use metafs_namespace::block_backup::Piece;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::layout::{FRAME, Layout};
-use crate::shelf::{Buckets, Shelf};
+use crate::shelf::Shelf;
 
 /// Frames of a request. A stream asks for the whole rest of its block even if it needs one byte,
 /// so requests start small, and grow as the consumer reads on.
@@ -27,7 +26,7 @@ const MAX_AHEAD: u64 = 384;
 static READ_AHEAD: Semaphore = Semaphore::const_new(1024);
 
 /// Why an object gives no bytes.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ObjectError {
     /// It is missing or damaged.
     Absent,
@@ -40,62 +39,22 @@ impl From<StoreError> for ObjectError {
     }
 }
 
+impl ObjectError {
+    pub fn is_archived(&self) -> bool {
+        matches!(self, Self::Store(error) if error.kind == StoreErrorKind::Archived)
+    }
+}
+
 /// An object that may exist.
 #[derive(Debug)]
 pub struct Object {
-    pub mark: Mark,
-    /// False for a guess in a former store, which may be gone, or have been a typing error.
-    must_answer: bool,
     shelf: Shelf,
     layout: Layout,
 }
 
 impl Object {
-    /// Finds the object of a block. If there is only one candidate, it sends no request.
-    ///
-    /// A block with a good mark has only that object, so no former store can hide its loss.
-    pub async fn find(
-        (buckets, eras): (&Buckets, &Eras),
-        (block, mark): (Block, Option<Mark>),
-        retry_time: Duration,
-    ) -> Result<Arc<Self>, ObjectError> {
-        let mut marks = eras.candidates(&block, mark);
-        if marks.first() == mark.as_ref() {
-            marks.truncate(1);
-        }
-        let (mut all, marked) = (Vec::new(), mark.map(|mark| mark.era));
-        for mark in marks {
-            let is_last = mark.era as usize + 1 == eras.all.len();
-            let must_answer = is_last || eras.is_own(mark.era) || marked == Some(mark.era);
-            let version = Block { generation_stamp: mark.stamp, length: mark.length, ..block };
-            for shelf in buckets.shelves(eras, mark.era)? {
-                all.push(Self { mark, must_answer, layout: shelf.layout(version), shelf });
-            }
-        }
-        let found = match all.len() {
-            1 => Some(0),
-            _ => retry_for(retry_time, || Self::first_present(&all)).await?,
-        };
-        let mut object = all.swap_remove(found.ok_or(ObjectError::Absent)?);
-        object.shelf.retry_time = retry_time;
-        Ok(Arc::new(object))
-    }
-
-    /// `None` only if each store has answered that must.
-    async fn first_present(all: &[Self]) -> Result<Option<usize>, StoreError> {
-        let mut result = Ok(None);
-        for (index, object) in all.iter().enumerate() {
-            match object.stored_sums().await {
-                Ok(_) => return Ok(Some(index)),
-                Err(ObjectError::Absent) => {}
-                Err(ObjectError::Store(error)) if error.kind == StoreErrorKind::Archived => {
-                    result = Err(error);
-                }
-                Err(_) if !object.must_answer => {}
-                Err(ObjectError::Store(error)) => result = result.and(Err(error)),
-            }
-        }
-        result
+    pub fn new(shelf: &Shelf, piece: Piece) -> Self {
+        Self { shelf: shelf.clone(), layout: shelf.layout(piece) }
     }
 
     /// The checksums of the whole object.
@@ -104,28 +63,16 @@ impl Object {
         self.layout.decode_sums(bytes).ok_or(ObjectError::Absent)
     }
 
-    /// The checksums of the first `length` bytes.
-    pub async fn sums(self: Arc<Self>, length: u64) -> Result<BlockSums, ObjectError> {
-        let stored = self.stored_sums().await?;
-        if length == self.layout.length {
-            return Ok(stored);
-        }
-        let (mut digest, mut reader) = (BlockDigest::new(stored.kind), self.read(0..length));
-        while let Some(piece) = reader.next().await? {
-            digest.update(&piece);
-        }
-        Ok(digest.finish())
-    }
-
-    pub fn read(self: Arc<Self>, rest: Range<u64>) -> ObjectReader {
-        let (first, pending, current) = (rest.start / FRAME, VecDeque::new(), Piece::default());
-        ObjectReader { object: self, rest, first, requested: first, pending, current }
+    /// The range counts from the start of the piece.
+    pub fn read(self, rest: Range<u64>) -> ObjectReader {
+        let (first, pending, current) = (rest.start / FRAME, VecDeque::new(), Answer::default());
+        ObjectReader { object: Arc::new(self), rest, first, requested: first, pending, current }
     }
 }
 
 /// The answer to a request, without the frames that were taken.
 #[derive(Default)]
-struct Piece {
+struct Answer {
     bytes: Bytes,
     /// The frame after its last one.
     end: u64,
@@ -138,8 +85,8 @@ pub struct ObjectReader {
     /// The first frame of the range, and the first one without a request.
     first: u64,
     requested: u64,
-    pending: VecDeque<AbortOnDropHandle<Result<Piece, StoreError>>>,
-    current: Piece,
+    pending: VecDeque<AbortOnDropHandle<Result<Answer, StoreError>>>,
+    current: Answer,
 }
 
 impl ObjectReader {
@@ -148,13 +95,13 @@ impl ObjectReader {
         if self.rest.is_empty() {
             return Ok(None);
         }
-        if self.rest.end > self.object.mark.valid.min(self.object.layout.length) {
+        if self.rest.end > self.object.layout.length {
             return Err(ObjectError::Absent);
         }
         let frame = self.rest.start / FRAME;
         if frame >= self.current.end {
-            self.current = Piece::default();
-            self.request(frame);
+            self.current = Answer::default();
+            self.request(frame, true);
             if let Some(request) = self.pending.pop_front() {
                 let stopped = |_| StoreErrorKind::Server.error("the server stops");
                 self.current = request.await.map_err(stopped)??;
@@ -166,8 +113,13 @@ impl ObjectReader {
         Ok(Some(data.ok_or(ObjectError::Absent)?.slice(start as usize..end as usize)))
     }
 
+    /// Sends the first request before the consumer needs it, if there is memory for that.
+    pub fn prefetch(&mut self) {
+        self.request(self.first, false);
+    }
+
     /// Requests `frame` unless that was done, and as much after it as the reader has earned.
-    fn request(&mut self, frame: u64) {
+    fn request(&mut self, frame: u64, is_needed: bool) {
         let ahead = (4 * (frame - self.first)).clamp(MIN_FRAMES, MAX_AHEAD);
         let last = self.rest.end.div_ceil(FRAME);
         while self.requested < last.min(frame + ahead) {
@@ -175,14 +127,14 @@ impl ObjectReader {
             let memory = READ_AHEAD.try_acquire_many(wanted as u32).ok();
             let count = match memory {
                 Some(_) => wanted,
-                None if self.pending.is_empty() => wanted.min(MIN_FRAMES),
+                None if is_needed && self.pending.is_empty() => wanted.min(MIN_FRAMES),
                 None => return,
             };
             let (object, end) = (self.object.clone(), self.requested + count);
             let range = object.layout.range(self.requested..end);
             self.pending.push_back(AbortOnDropHandle::new(tokio::spawn(async move {
                 let bytes = object.shelf.get(&object.layout.name, range).await?;
-                Ok(Piece { bytes, end, _memory: memory })
+                Ok(Answer { bytes, end, _memory: memory })
             })));
             self.requested = end;
         }

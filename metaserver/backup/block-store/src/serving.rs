@@ -6,16 +6,19 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{TryFutureExt as _, TryStreamExt as _, stream};
-use metafs_backup::StoreErrorKind::Archived;
 use metafs_frontend::block_store::{BlockStore, Pieces};
 use metafs_hadoop_client::block_digest::BlockSums;
-use metafs_namespace::block_backup::Eras;
+use metafs_hadoop_client::checksum::BYTES_PER_CRC;
+use metafs_namespace::block_backup::{Eras, Lookup};
 use metafs_namespace::blocks::FileBlock;
 use parking_lot::Mutex;
 
-use crate::reader::{Object, ObjectError, ObjectReader};
+use crate::contents::{ContentReader, Contents};
+use crate::finder::Finder;
+use crate::reader::ObjectError;
 use crate::shelf::Buckets;
 
 /// Time in which a request is repeated. Hadoop's client waits for 60 s.
@@ -38,19 +41,22 @@ impl ObjectServer {
         std::mem::take(&mut *self.doubted.lock()).into_iter().collect()
     }
 
-    async fn find(self, eras: Eras, block: FileBlock) -> Result<Arc<Object>, ObjectError> {
-        Object::find((&self.buckets, &eras), (block.block, block.mark), RETRY_TIME).await
+    async fn find(self, eras: Eras, lookup: Lookup) -> Result<Contents, ObjectError> {
+        Contents::open(Finder::new(self.buckets, eras, lookup, RETRY_TIME)).await
+    }
+
+    fn doubt(&self, id: u64, error: &ObjectError, limit: usize) {
+        let mut doubted = self.doubted.lock();
+        if doubted.len() < limit && doubted.insert(id) {
+            tracing::warn!(block = id, ?error, "cannot read the object of a block");
+        }
     }
 
     /// Returns the error for a client, who need not know where the store is.
     fn explain(&self, id: u64, error: ObjectError) -> io::Error {
-        let mut doubted = self.doubted.lock();
         // One block suffices to show an error of the store in the status.
-        let is_general = matches!(&error, ObjectError::Store(error) if error.kind != Archived);
-        let limit = if is_general { 1 } else { MAX_DOUBTS };
-        if doubted.len() < limit && doubted.insert(id) {
-            tracing::warn!(block = id, ?error, "cannot read the object of a block");
-        }
+        let is_general = error != ObjectError::Absent && !error.is_archived();
+        self.doubt(id, &error, if is_general { 1 } else { MAX_DOUBTS });
         io::Error::other(match error {
             ObjectError::Absent => "The object of the block is missing or damaged",
             ObjectError::Store(_) if !is_general => "The store has archived the block's object",
@@ -62,11 +68,15 @@ impl ObjectServer {
 impl BlockStore for ObjectServer {
     fn read(&self, eras: Eras, block: &FileBlock, range: Range<u64>) -> Pieces {
         let (this, id) = (self.clone(), block.block.id);
-        let next = |mut reader: ObjectReader| async {
-            Ok(reader.next().await?.map(|piece| (piece, reader)))
+        let next = |mut chunks: Chunks| async move {
+            Ok(chunks.next().await?.map(|bytes| (bytes, chunks)))
         };
-        let found = self.clone().find(eras, block.clone());
-        let pieces = found.map_ok(move |object| stream::try_unfold(object.read(range), next));
+        let (found, server) =
+            (self.clone().find(eras, Lookup::of(block, false)), Some(self.clone()));
+        let pieces = found.map_ok(move |contents| {
+            let reader = contents.read(range);
+            stream::try_unfold(Chunks { reader, rest: Bytes::new(), error: None, id, server }, next)
+        });
         Box::pin(pieces.try_flatten_stream().map_err(move |error| this.explain(id, error)))
     }
 
@@ -77,7 +87,46 @@ impl BlockStore for ObjectServer {
         length: u64,
     ) -> BoxFuture<'static, io::Result<BlockSums>> {
         let (this, id) = (self.clone(), block.block.id);
-        let sums = self.clone().find(eras, block.clone()).and_then(move |own| own.sums(length));
+        let sums =
+            self.clone().find(eras, Lookup::of(block, false)).and_then(move |own| own.sums(length));
         Box::pin(sums.map_err(move |error| this.explain(id, error)))
+    }
+}
+
+/// Lets the bytes for a client end with whole chunks. The objects of appends start within one.
+struct Chunks {
+    reader: ContentReader,
+    /// The beginning of a chunk.
+    rest: Bytes,
+    /// It follows the last bytes that could be read.
+    error: Option<ObjectError>,
+    id: u64,
+    /// `None` once it knows of damage.
+    server: Option<ObjectServer>,
+}
+
+impl Chunks {
+    async fn next(&mut self) -> Result<Option<Bytes>, ObjectError> {
+        self.error.take().map_or(Ok(()), Err)?;
+        loop {
+            let mut bytes = match self.reader.next().await {
+                Ok(Some(bytes)) if self.rest.is_empty() => bytes,
+                Ok(Some(bytes)) => Bytes::from([&self.rest[..], &bytes[..]].concat()),
+                Err(error) if !self.rest.is_empty() => {
+                    self.error = Some(error);
+                    return Ok(Some(std::mem::take(&mut self.rest)));
+                }
+                end => return end,
+            };
+            if let Some(server) = self.server.take_if(|_| self.reader.has_met_damage()) {
+                server.doubt(self.id, &ObjectError::Absent, MAX_DOUBTS);
+            }
+            let unread = self.reader.rest();
+            let begun = if unread.is_empty() { 0 } else { unread.start as usize % BYTES_PER_CRC };
+            self.rest = bytes.split_off(bytes.len().saturating_sub(begun));
+            if !bytes.is_empty() {
+                return Ok(Some(bytes));
+            }
+        }
     }
 }

@@ -9,8 +9,7 @@ use bytes::Bytes;
 use metafs_backup::objects::Requests;
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_backup_stores::{Bucket, Stores, era_path};
-use metafs_namespace::block_backup::Eras;
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::{Eras, Piece};
 use metafs_namespace::settings::BlockPlace;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -118,8 +117,8 @@ fn time_ms(record: &[u8]) -> Option<i64> {
 }
 
 impl Shelf {
-    pub(crate) fn layout(&self, block: Block) -> Layout {
-        Layout::new(self.era, block)
+    pub(crate) fn layout(&self, piece: Piece) -> Layout {
+        Layout::new(self.era, piece)
     }
 
     fn whole(&self, name: &str) -> String {
@@ -217,13 +216,13 @@ impl Shelf {
         self.requests().send(|| self.bucket.directories(self.path.clone())).await
     }
 
-    /// Lists a page of the versions whose objects have the right size. It starts `after` a name,
+    /// Lists a page of the pieces whose objects have the right size. It starts `after` a name,
     /// and also returns that for the next page, if there is one.
     pub async fn list(
         &self,
         directory: &str,
         after: Option<String>,
-    ) -> Result<(Vec<Block>, Option<String>), StoreError> {
+    ) -> Result<(Vec<Piece>, Option<String>), StoreError> {
         self.page(directory, after, true).await
     }
 
@@ -232,8 +231,22 @@ impl Shelf {
         &self,
         directory: &str,
         after: Option<String>,
-    ) -> Result<(Vec<Block>, Option<String>), StoreError> {
+    ) -> Result<(Vec<Piece>, Option<String>), StoreError> {
         self.page(directory, after, false).await
+    }
+
+    /// Lists all pieces of the blocks with these ids.
+    pub(crate) async fn pieces_of(&self, blocks: &[u64]) -> Result<Vec<Piece>, StoreError> {
+        let mut all = Vec::new();
+        for block in blocks {
+            let (start, mut next) = (self.whole(&Layout::prefix(*block)), Some(None));
+            while let Some(after) = next {
+                let (page, last) = self.list(&start, after).await?;
+                all.extend(page);
+                next = last.map(Some);
+            }
+        }
+        Ok(all)
     }
 
     async fn page(
@@ -241,14 +254,14 @@ impl Shelf {
         directory: &str,
         after: Option<String>,
         with_archived: bool,
-    ) -> Result<(Vec<Block>, Option<String>), StoreError> {
+    ) -> Result<(Vec<Piece>, Option<String>), StoreError> {
         let attempt = || self.bucket.list(directory.to_owned(), after.clone(), PAGE);
         // A failure makes a long verification start again.
         let page = self.requests.retrying(10 * self.retry_time).send(attempt).await?;
         let wanted = page.iter().filter(|entry| with_archived || !entry.is_archived);
-        let versions = wanted.filter_map(|entry| {
+        let pieces = wanted.filter_map(|entry| {
             Layout::recognize(entry.name.strip_prefix(&self.path)?, entry.size)
         });
-        Ok((versions.collect(), page.get(PAGE - 1).map(|last| last.name.clone())))
+        Ok((pieces.collect(), page.get(PAGE - 1).map(|last| last.name.clone())))
     }
 }

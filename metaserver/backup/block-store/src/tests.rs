@@ -13,7 +13,7 @@ use metafs_frontend::replicas::BlockAccess;
 use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
 use metafs_hadoop_client::transfer::framing::CHECKSUM;
 use metafs_namespace::FsError;
-use metafs_namespace::block_backup::{Era, Eras, Mark};
+use metafs_namespace::block_backup::{Era, Eras, Lookup, Mark, Piece, PieceList};
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::settings::{
     BackupMode, BackupSettings, BlockBackupSettings, BlockPlace, DirectoryLocation, Location,
@@ -22,9 +22,11 @@ use metafs_types::block_jobs::{Job, JobResult, Sight, Task, WorkRequest};
 use tempfile::TempDir;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::contents::Contents;
+use crate::finder::Finder;
 use crate::layout::FRAME;
 use crate::pacer::Pacer;
-use crate::reader::{Object, ObjectError};
+use crate::reader::ObjectError;
 use crate::writer::ObjectWriter;
 use crate::{Buckets, ObjectServer, Shelf, StoreProbe, Worker};
 
@@ -70,15 +72,39 @@ impl Store {
         self.dir.path().join("p/blocks/000000000000000a").join(name)
     }
 
-    async fn put(&self, id: u64, length: u64) -> FileBlock {
-        let (block, data) = (Block { id, generation_stamp: 7, length }, content(length));
-        let mut writer = ObjectWriter::new(self.shelf(), block);
-        for piece in data.chunks(50_001) {
-            writer.write(piece).await.unwrap();
+    async fn write(&self, piece: Piece) {
+        let data = content(piece.end).split_off(piece.start as usize);
+        let mut writer = ObjectWriter::new(self.shelf(), piece);
+        for bytes in data.chunks(50_001) {
+            writer.write(bytes).await.unwrap();
         }
-        assert!(!self.path(&self.shelf().layout(block).name).exists());
+        assert!(!self.path(&self.shelf().layout(piece).name).exists());
         writer.publish(&sums(&data)).await.unwrap();
+    }
+
+    async fn put(&self, id: u64, length: u64) -> FileBlock {
+        let block = Block { id, generation_stamp: 7, length };
+        self.write(Piece::whole(block)).await;
         FileBlock { mark: Some(Mark::of(&block, 0)), ..FileBlock::committed(block) }
+    }
+
+    /// Stores the block 1 in pieces with these ends.
+    async fn put_pieces(&self, ends: &[u64]) -> FileBlock {
+        let mut row = self.put(1, ends[0]).await;
+        for &end in &ends[1..] {
+            let list = row.pieces().unwrap();
+            let piece = Piece { start: list.valid, end, ..list.last() };
+            self.write(piece).await;
+            row.block.length = end;
+            row.set_pieces(Some(list.with(piece)));
+        }
+        row
+    }
+
+    async fn check(&self, block: FileBlock) -> Result<PieceList, ObjectError> {
+        let lookup = Lookup::of(&block, true);
+        let finder = Finder::new(self.buckets.clone(), self.eras.clone(), lookup, Duration::ZERO);
+        Contents::open(finder).await?.verify().await
     }
 
     async fn read(&self, block: &FileBlock, range: Range<u64>) -> Option<Vec<u8>> {
@@ -135,6 +161,45 @@ async fn changed_shortened_and_exchanged_objects_give_no_bytes() {
 }
 
 #[tokio::test]
+async fn pieces_give_whole_chunks_and_the_sums_of_the_block_with_or_without_their_mark() {
+    let (store, length) = (Store::new(), 3 * FRAME + 1);
+    let marked = store.put_pieces(&[700, 701, 703, 2 * FRAME + 5, length]).await;
+    assert!(store.path("01/1-7-70000000000000000000701").exists());
+    let data = content(length);
+    for block in [FileBlock::committed(marked.block), marked.clone()] {
+        for range in [0..length, 512..702, 701..FRAME, length - 1..length] {
+            let wanted = &data[range.start as usize..range.end as usize];
+            assert!(store.read(&block, range.clone()).await.unwrap() == wanted, "{range:?}");
+        }
+        let all = store.server.read(store.eras.clone(), &block, 0..length);
+        let all: Vec<_> = all.try_collect().await.unwrap();
+        assert!(all[..all.len() - 1].iter().all(|bytes| bytes.len().is_multiple_of(512)));
+        for end in [700, 702, length] {
+            assert_eq!(store.sums(&block, end).await, Some(sums(&data[..end as usize])));
+        }
+        assert_eq!(store.check(block).await.ok(), marked.pieces());
+    }
+}
+
+#[tokio::test]
+async fn a_damaged_piece_fails_a_check_and_readers_get_all_that_other_pieces_have() {
+    let store = Store::new();
+    let block = store.put_pieces(&[700, 900]).await;
+    fs::write(store.path("01/1-7-70000000000000000000900"), [0; 242]).unwrap();
+    let (mut all, mut read) = (store.server.read(store.eras.clone(), &block, 0..900), Vec::new());
+    while let Ok(bytes) = all.try_next().await {
+        read.extend_from_slice(&bytes.unwrap());
+    }
+    assert_eq!((read, store.server.take_doubts()), (content(700), vec![1]));
+    assert_eq!(store.check(FileBlock::committed(block.block)).await.unwrap().valid, 700);
+    // A later merge has the bytes too.
+    store.put(1, 1000).await;
+    assert_eq!(store.read(&block, 0..900).await, Some(content(900)));
+    assert_eq!(store.server.take_doubts(), [1]);
+    assert_eq!(store.check(block).await, Err(ObjectError::Absent));
+}
+
+#[tokio::test]
 async fn truncated_bytes_stay_hidden() {
     let store = Store::new();
     let mut block = store.put(1, 20).await;
@@ -151,7 +216,10 @@ async fn a_listing_skips_objects_of_a_wrong_size_or_name() {
         fs::write(store.path(name), "x").unwrap();
     }
     let directories = store.shelf().directories().await.unwrap();
-    assert_eq!(store.shelf().list(&directories[0], None).await, Ok((vec![intact], None)));
+    assert_eq!(
+        store.shelf().list(&directories[0], None).await,
+        Ok((vec![Piece::whole(intact)], None))
+    );
 }
 
 #[tokio::test]
@@ -161,10 +229,8 @@ async fn an_object_is_absent_only_if_each_place_says_so() {
     let directory = Some(DirectoryLocation { path: store.path("gone").display().to_string() });
     store.eras.configured =
         Some(BlockPlace { prefix: "p".into(), directory, ..Default::default() });
-    let find = |id| {
-        Object::find((&store.buckets, &store.eras), (Block { id, ..block }, None), Duration::ZERO)
-    };
-    assert_eq!(find(1).await.unwrap().mark, Mark::of(&block, 0));
+    let find = |id| store.check(FileBlock::committed(Block { id, ..block }));
+    assert_eq!(find(1).await.unwrap().mark(), Mark::of(&block, 0));
     assert!(matches!(find(2).await, Err(ObjectError::Store(_))));
     fs::create_dir(store.path("gone")).unwrap();
     assert!(matches!(find(2).await, Err(ObjectError::Absent)));
@@ -189,7 +255,7 @@ async fn a_former_store_without_the_blocks_mark_may_be_gone() {
     let block = Block { id: 1, generation_stamp: 7, length: 1 };
     for era in [0, 1] {
         let mark = Some(Mark { is_damaged: true, ..Mark::of(&block, era) });
-        let found = Object::find((&store.buckets, &store.eras), (block, mark), Duration::ZERO);
+        let found = store.check(FileBlock { mark, ..FileBlock::committed(block) });
         assert_eq!(found.await.unwrap_err() == ObjectError::Absent, era == 1);
     }
 }
@@ -242,7 +308,7 @@ async fn an_upload_whose_block_has_changed_publishes_nothing() {
     let eras = Eras::new(vec![former.clone(), Era { name: 11, backup, ..former }], Some(&settings));
     let entry =
         Entry { pool: "p".into(), eras, uploads: true, block: Some(row.clone()), datanode: None };
-    let job = Job { block: row.block, mark: row.mark, task: Task::Upload { era: 1, source: None } };
+    let job = Job::whole(&row, Task::Upload { era: 1, source: None });
     let request = WorkRequest { jobs: vec![job], ..Default::default() };
     let object = store.dir.path().join("p/blocks/000000000000000b/01/1-7-100");
     let worker = Worker::new(store.buckets.clone());
@@ -270,7 +336,7 @@ async fn a_check_copies_what_an_adopted_copy_lacks_once_the_original_answers() {
 
     let (eras, block) = (store.eras.clone(), Some(row.clone()));
     let entry = Entry { pool: "p".into(), eras, uploads: true, block, datanode: None };
-    let job = Job { block: row.block, mark: row.mark, task: Task::Check };
+    let job = Job::whole(&row, Task::Check);
     let request = WorkRequest { jobs: vec![job], ..Default::default() };
     let (worker, catalog) = (Worker::new(store.buckets.clone()), Lagging(entry, row.clone()));
     let away = copy.path().join("away");

@@ -14,14 +14,16 @@ use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::{BlockReader, Link, ReadError, ReplicaSender};
 use metafs_hadoop_proto::hdfs::ChecksumProto;
 use metafs_namespace::FsError;
-use metafs_namespace::block_backup::{Eras, Mark};
+use metafs_namespace::block_backup::{Eras, Lookup, PieceList};
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_types::block_catalog::{DatanodeAddress, Question};
 use metafs_types::block_jobs::{Job, JobResult, Task, WorkRequest};
 
+use crate::contents::{ContentReader, Contents};
+use crate::finder::Finder;
 use crate::pacer::Pacer;
-use crate::reader::{Object, ObjectError, ObjectReader};
-use crate::shelf::{Buckets, SHORT_RETRY_TIME};
+use crate::reader::ObjectError;
+use crate::shelf::{Buckets, SHORT_RETRY_TIME, Shelf};
 use crate::writer::ObjectWriter;
 
 /// Jobs of a request that run at a time.
@@ -106,7 +108,8 @@ impl Worker {
         };
         let entry =
             catalog.look_up(Question { block: job.block.id, datanode }, Recency::Any).await?;
-        Work { worker: self, catalog, entry, job }.run().await
+        let work = Work { worker: self, catalog, entry, lookup: job.lookup(), job };
+        Box::pin(work.run()).await
     }
 }
 
@@ -120,14 +123,14 @@ async fn step<T>(
 
 enum Source {
     Replica(Box<(DatanodeAddress, BlockReader)>),
-    Object(ObjectReader),
+    Objects(Box<ContentReader>),
 }
 
 impl Source {
     async fn next(&mut self) -> Result<Option<Bytes>, Stop> {
         let (from, reader) = match self {
             Self::Replica(replica) => &mut **replica,
-            Self::Object(reader) => return Ok(reader.next().await?),
+            Self::Objects(reader) => return Ok(reader.next().await?),
         };
         let read = async {
             match reader.read().await {
@@ -147,52 +150,63 @@ struct Work<'a> {
     /// From the start of the job.
     entry: Entry,
     job: Job,
+    lookup: Lookup,
 }
 
 impl Work<'_> {
     async fn run(&self) -> Result<JobResult, Stop> {
-        self.require(&self.entry, |_| true)?;
-        match &self.job.task {
-            Task::Upload { era, source } => self.upload(*era, source.as_ref()).await,
-            Task::Load(target) => self.load(&self.locate(target)?).await,
-            Task::Check => self.check_at_home().await,
-        }
-    }
-
-    /// An object that only the original of an adopted copy has is uploaded first.
-    async fn check_at_home(&self) -> Result<JobResult, Stop> {
-        let Entry { eras, uploads, block, .. } = &self.entry;
-        let may_upload = *uploads && block.as_ref().is_some_and(FileBlock::is_finished);
-        let Some(era) = eras.completing_era().filter(|_| may_upload) else {
-            return self.check(eras, self.job.mark).await;
+        let (row, wanted) = (self.row(&self.entry)?, self.lookup.wanted);
+        let list = match &self.job.task {
+            Task::Check => self.check_at_home().await?,
+            Task::Load(target) if row.block == self.job.block => {
+                return self.load(&self.locate(target)?).await;
+            }
+            Task::Upload { era, source: Some(replica) } if row.extent() >= wanted.length => {
+                self.upload(*era, replica).await?
+            }
+            Task::Upload { era, source: None } => self.copy(*era, wanted.length).await?,
+            Task::Load(_) | Task::Upload { .. } => return Ok(JobResult::Outdated),
         };
-        let at_home = eras.at_home();
-        match self.check(&at_home, self.job.mark).await {
-            Err(Stop(JobResult::Absent)) => match self.upload(era, None).await? {
-                JobResult::Stored(mark) => self.check(&at_home, Some(mark)).await,
-                other => Ok(other),
-            },
-            result => result,
-        }
+        Ok(self.job.stored(list))
     }
 
-    async fn check(&self, eras: &Eras, mark: Option<Mark>) -> Result<JobResult, Stop> {
-        let store = (&*self.worker.buckets, eras);
-        let object = Object::find(store, (self.job.block, mark), SHORT_RETRY_TIME).await?;
-        object.stored_sums().await?;
-        let mut reader = object.clone().read(0..self.job.block.length);
-        while reader.next().await?.is_some() {}
-        Ok(JobResult::Stored(object.mark))
+    /// What only the original of an adopted copy has is uploaded first.
+    async fn check_at_home(&self) -> Result<PieceList, Stop> {
+        let Entry { eras, uploads, .. } = &self.entry;
+        let Some(era) = eras.completing_era().filter(|_| *uploads) else {
+            return self.check(eras, self.lookup.clone()).await;
+        };
+        let (at_home, mut lookup) = (eras.at_home(), self.lookup.clone());
+        let checked = self.check(&at_home, lookup.clone()).await;
+        let length = match &checked {
+            Ok(list) if list.valid < lookup.limit => list.valid,
+            Err(Stop(JobResult::Absent)) => 0,
+            _ => return checked,
+        };
+        let copied = match self.copy(era, length + 1).await {
+            Err(Stop(JobResult::Absent)) => return checked,
+            copied => copied?,
+        };
+        lookup = lookup.up_to(copied.valid);
+        lookup.marked = Some(copied);
+        self.check(&at_home, lookup).await
     }
 
-    /// Ends the job unless the block has its version and this `condition` in `entry`.
-    fn require(&self, entry: &Entry, condition: fn(&FileBlock) -> bool) -> Result<(), Stop> {
-        let holds = |now: &FileBlock| now.block == self.job.block && condition(now);
-        if entry.block.as_ref().is_some_and(holds) {
-            Ok(())
-        } else {
-            Err(Stop(JobResult::Outdated))
-        }
+    async fn check(&self, eras: &Eras, lookup: Lookup) -> Result<PieceList, Stop> {
+        Ok(self.find(eras, lookup).await?.verify().await?)
+    }
+
+    /// Ends the job unless the block has its line in `entry`.
+    fn row<'e>(&self, entry: &'e Entry) -> Result<&'e FileBlock, Stop> {
+        let row = entry.block.as_ref().filter(|row| row.line_stamp() == self.lookup.wanted.line);
+        row.ok_or(Stop(JobResult::Outdated))
+    }
+
+    /// Likewise, with all that the leader has acknowledged so far.
+    async fn current_row(&self) -> Result<FileBlock, Stop> {
+        let question = Question { block: self.job.block.id, datanode: None };
+        let entry = self.catalog.look_up(question, Recency::Current).await?;
+        self.row(&entry).cloned()
     }
 
     fn locate(&self, target: &Target) -> Result<DatanodeAddress, Stop> {
@@ -205,51 +219,76 @@ impl Work<'_> {
         access.connect_at("metafs", &self.entry.pool, self.job.block, (to.ip, to.port), mode).await
     }
 
-    async fn object(&self) -> Result<Arc<Object>, ObjectError> {
-        let (store, Job { block, mark, .. }) =
-            ((&*self.worker.buckets, &self.entry.eras), &self.job);
-        Object::find(store, (*block, *mark), SHORT_RETRY_TIME).await
+    async fn find(&self, eras: &Eras, lookup: Lookup) -> Result<Contents, ObjectError> {
+        let buckets = self.worker.buckets.clone();
+        Contents::open(Finder::new(buckets, eras.clone(), lookup, SHORT_RETRY_TIME)).await
     }
 
-    async fn open(&self, replica: Option<&Target>) -> Result<(Source, ChecksumProto), Stop> {
-        let block = self.job.block;
-        let Some(replica) = replica else {
-            let object = self.object().await?;
-            let kind = object.stored_sums().await?.kind;
-            return Ok((Source::Object(object.read(0..block.length)), kind));
-        };
-        let from = self.locate(replica)?;
-        let link = step(&from, self.connect(&from, Mode::Read)).await?;
-        let reader = step(&from, BlockReader::open(link, 0..block.length)).await?;
-        let kind = reader.checksum();
-        Ok((Source::Replica(Box::new((from, reader))), kind))
+    /// Finds objects with at least so many bytes of the block.
+    async fn open_objects(&self, least: u64) -> Result<(Contents, ChecksumProto), ObjectError> {
+        let mut contents = self.find(&self.entry.eras, self.lookup.clone()).await?;
+        let kind = contents.checksum_kind().await?;
+        if contents.list().valid < least { Err(ObjectError::Absent) } else { Ok((contents, kind)) }
     }
 
-    async fn upload(&self, era: u32, replica: Option<&Target>) -> Result<JobResult, Stop> {
+    fn shelf(&self, era: u32) -> Result<Shelf, Stop> {
         if !self.entry.eras.is_own(era) || !self.entry.uploads {
-            return Ok(JobResult::Outdated);
+            return Err(Stop(JobResult::Outdated));
         }
-        let shelf = self.worker.buckets.own_shelf(&self.entry.eras, era)?;
-        let (mut source, kind) = self.open(replica).await?;
-        let mut writer = ObjectWriter::new(shelf, self.job.block);
+        Ok(self.worker.buckets.own_shelf(&self.entry.eras, era)?)
+    }
+
+    async fn upload(&self, era: u32, replica: &Target) -> Result<PieceList, Stop> {
+        let (shelf, from) = (self.shelf(era)?, self.locate(replica)?);
+        let piece = self.lookup.wanted.piece(self.job.start);
+        let link = step(&from, self.connect(&from, Mode::Read)).await?;
+        let reader = step(&from, BlockReader::open(link, piece.start..piece.end)).await?;
+        let (kind, source) = (reader.checksum(), Source::Replica(Box::new((from, reader))));
+        let written = self.write(ObjectWriter::new(shelf, piece), source, kind).await;
+        if matches!(written, Err(Stop(JobResult::CorruptReplica))) {
+            // While a replica changes, the checksum of its last chunk may be that of other bytes.
+            let now = self.current_row().await?;
+            if now.block != self.job.block || !now.is_finished() {
+                let (datanode, block) = (&replica.datanode, self.job.block);
+                return Err(format!("{datanode} has sent a wrong checksum for {block}").into());
+            }
+        }
+        written.map(|()| self.lookup.after_upload(era, piece))
+    }
+
+    /// Writes one object with all that the present ones have, if that is at least so many bytes.
+    async fn copy(&self, era: u32, least: u64) -> Result<PieceList, Stop> {
+        let shelf = self.shelf(era)?;
+        let (contents, kind) = self.open_objects(least).await?;
+        let piece = self.lookup.copy_of(contents.list());
+        let source = Source::Objects(Box::new(contents.read(0..piece.end)));
+        self.write(ObjectWriter::new(shelf, piece), source, kind).await?;
+        Ok(PieceList::of(era, piece))
+    }
+
+    async fn write(
+        &self,
+        mut writer: ObjectWriter,
+        mut source: Source,
+        kind: ChecksumProto,
+    ) -> Result<(), Stop> {
         let mut digest = BlockDigest::new(kind);
-        while let Some(piece) = source.next().await? {
-            self.worker.pacer.pass(piece.len()).await;
-            digest.update(&piece);
-            writer.write(&piece).await?;
+        while let Some(bytes) = source.next().await? {
+            self.worker.pacer.pass(bytes.len()).await;
+            digest.update(&bytes);
+            writer.write(&bytes).await?;
         }
         drop(source);
         // After a truncation and an append, a DataNode serves other bytes under the old stamp. So
-        // the bytes are those of the version only if that is still current after the last of them.
-        let question = Question { block: self.job.block.id, datanode: None };
-        let now = self.catalog.look_up(question, Recency::Current).await?;
-        self.require(&now, FileBlock::is_finished)?;
-        writer.publish(&digest.finish()).await?;
-        Ok(JobResult::Stored(Mark::of(&self.job.block, era)))
+        // the bytes are those of the line only if that is still current after the last of them.
+        self.current_row().await?;
+        Ok(writer.publish(&digest.finish()).await?)
     }
 
     async fn load(&self, to: &DatanodeAddress) -> Result<JobResult, Stop> {
-        let (block, (mut source, kind)) = (self.job.block, self.open(None).await?);
+        let block = self.job.block;
+        let (contents, kind) = self.open_objects(block.length).await?;
+        let mut source = contents.read(0..block.length);
         let link = step(to, self.connect(to, Mode::Write)).await?;
         let mut sender =
             step(to, ReplicaSender::open(link, &to.storage, to.storage_type, kind)).await?;

@@ -1,8 +1,8 @@
-//! Writes the object of a block. It appears only with [`ObjectWriter::publish`].
+//! Writes the object of a piece. It appears only with [`ObjectWriter::publish`].
 
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_hadoop_client::block_digest::BlockSums;
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::Piece;
 
 use crate::layout::{FRAME, Layout};
 use crate::multipart::{Multipart, PART};
@@ -11,7 +11,7 @@ use crate::shelf::Shelf;
 pub struct ObjectWriter {
     shelf: Shelf,
     layout: Layout,
-    /// Bytes of the block so far.
+    /// Bytes of the piece so far.
     written: u64,
     /// What is not sent yet. It contains all of the last frame.
     buffer: Vec<u8>,
@@ -20,22 +20,22 @@ pub struct ObjectWriter {
 }
 
 impl ObjectWriter {
-    pub fn new(shelf: Shelf, block: Block) -> Self {
-        let layout = shelf.layout(block);
+    pub fn new(shelf: Shelf, piece: Piece) -> Self {
+        let layout = shelf.layout(piece);
         let buffer = Vec::with_capacity(capacity(&layout));
         Self { shelf, layout, written: 0, buffer, parts: None }
     }
 
-    /// Adds the next bytes of the block.
+    /// Adds the next bytes of the piece.
     pub async fn write(&mut self, mut data: &[u8]) -> Result<(), StoreError> {
         while !data.is_empty() {
             let (frame, used) = (self.written / FRAME, (self.written % FRAME) as usize);
-            let piece;
-            (piece, data) = data.split_at(data.len().min(FRAME as usize - used));
-            self.buffer.extend_from_slice(piece);
-            self.written += piece.len() as u64;
+            let part;
+            (part, data) = data.split_at(data.len().min(FRAME as usize - used));
+            self.buffer.extend_from_slice(part);
+            self.written += part.len() as u64;
             if self.written.is_multiple_of(FRAME) || self.written == self.layout.length {
-                let start = self.buffer.len() - used - piece.len();
+                let start = self.buffer.len() - used - part.len();
                 self.buffer.extend(self.layout.hash(frame, &self.buffer[start..]));
                 self.send_full_part().await?;
             }

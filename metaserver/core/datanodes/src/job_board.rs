@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
+use metafs_namespace::block_backup::Prefix;
+use metafs_namespace::blocks::FileBlock;
 use metafs_types::BlockBackupStatus;
 use metafs_types::block_jobs::{Job, JobResult};
 
@@ -13,7 +15,7 @@ use crate::block_set::BlockSet;
 pub enum Lane {
     Check,
     Load,
-    /// Uploads of blocks that were just finished.
+    /// Uploads of blocks that were just finished or flushed.
     Fresh,
     /// All other uploads.
     Backlog,
@@ -68,9 +70,11 @@ pub(crate) struct JobBoard {
     pub held: BTreeMap<u64, Instant>,
     /// Blocks whose objects are to be checked.
     pub doubted: BlockSet,
-    /// Blocks of which a worker has found no intact object. A read-only namespace cannot record
+    /// Blocks of which a worker has not found all bytes. A read-only namespace cannot record
     /// that, and a block without a mark has no place for it.
     pub absent: BlockSet,
+    /// What a worker has found of those, and of open blocks whose DataNodes are gone, if anything.
+    pub beginnings: BTreeMap<u64, Prefix>,
     /// Blocks whose objects exist, but are archived.
     pub archived: BlockSet,
     /// Blocks that were uploaded again because of that.
@@ -82,4 +86,25 @@ pub(crate) struct JobBoard {
     /// See [`crate::Datanodes::partly_stored`].
     pub partial: BlockSet,
     pub report: Option<BackupReport>,
+}
+
+impl JobBoard {
+    /// The length of a block's entry in [`Self::beginnings`], or 0.
+    pub fn beginning(&self, block: &FileBlock) -> u64 {
+        match self.beginnings.get(&block.block.id) {
+            Some(found) if found.line == block.line_stamp() => found.length,
+            Some(found) => found.length.min(block.stored_length()),
+            None => 0,
+        }
+    }
+
+    /// Whether a worker has looked for all that the store has of an open block.
+    pub fn has_searched(&self, id: u64) -> bool {
+        self.absent.contains(id) || self.beginnings.contains_key(&id)
+    }
+
+    pub fn forget_search(&mut self, id: u64) {
+        self.absent.remove(id);
+        self.beginnings.remove(&id);
+    }
 }

@@ -167,8 +167,11 @@ impl Op {
     pub fn uses_block_counters(&self) -> bool {
         match self {
             Self::Client(_, mutation) | Self::AtMostOnce(_, _, mutation) => {
-                use Mutation::{AddBlock, NewGenerationStamp, Truncate};
-                matches!(mutation, AddBlock { .. } | NewGenerationStamp { .. } | Truncate { .. })
+                use Mutation::{AddBlock, Append, NewGenerationStamp, Truncate};
+                matches!(
+                    mutation,
+                    AddBlock { .. } | Append { .. } | NewGenerationStamp { .. } | Truncate { .. }
+                )
             }
             other => matches!(other, Self::Blocks(BlockOp::StartRecovery(_) | BlockOp::GiveUp(_))),
         }
@@ -204,6 +207,8 @@ pub enum RestoreAction {
         /// The cause, and what users can do.
         reason: String,
     },
+    /// Sets [`crate::backup::RestoreState::flushed_through`]. It comes right before `Complete`.
+    EndAtFlushed,
 }
 
 /// A part of an import; see [`crate::export`].

@@ -94,6 +94,9 @@ pub const BLOCK_BACKUP: Feature = Feature { format: Format::V5, name: "backup.bl
 /// [`crate::block_backup::Adoption`], and the records of former homes.
 pub const ADOPTION: Feature = Feature { format: Format::V6, name: "The adoption of objects" };
 
+/// The lines of blocks, marks with several pieces, and the flushed lengths of open blocks.
+pub const PIECES: Feature = Feature { format: Format::V6, name: "The backup of open files" };
+
 /// The rows and rules of [`crate::tiers`].
 pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage policy WARM or COLD" };
 

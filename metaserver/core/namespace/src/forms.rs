@@ -7,16 +7,17 @@ use metafs_format::{Feature, Form, FormError, form};
 
 use crate::acl::AclEntry;
 use crate::backup::{RestoreState, UploadProgress};
-use crate::block_backup::{BlockBackupOp, Era, FormerHome, Home, Mark};
+use crate::block_backup::{BlockBackupOp, Era, FormerHome, Home, Line, Mark};
 use crate::blocks::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
-use crate::command::{BlockOp, Command, Mutation, Op};
+use crate::command::{BlockOp, Command, Mutation, Op, RestoreAction};
 use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BLOCK_BACKUP, BLOCK_FLOOR, DIFFERENCES,
-    GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
-    SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, PIECES, RESERVED_SPACE, ROLLING_UPGRADE,
+    RUNNING_TIME, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE,
+    UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -79,6 +80,7 @@ form!(FileBlock {
     2 => tier since TIERS,
     3 => sharing since SNAPSHOTS,
     4 => has_unknown_pipeline since MOVE_IN,
+    5 => line since PIECES,
 });
 form!(Era { 1 => place, 2 => former since ADOPTION });
 form!(FormerHome { 1 => home });
@@ -88,6 +90,7 @@ form!(Jump);
 form!(KeptTotals);
 form!(Keys { 1 => hdfs since MOVE_IN });
 form!(Lease);
+form!(Box<Line>);
 form!(Lost);
 form!(Mark);
 form!(Merge);
@@ -95,7 +98,7 @@ form!(MoveIn);
 form!(MoveOut);
 form!(MoveOutPhase);
 form!(ProxyUser);
-form!(RestoreState);
+form!(RestoreState { 1 => flushed_through since PIECES });
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
 form!(Saved);
 form!(Sharing);
@@ -186,6 +189,10 @@ impl Form for Op {
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Adopt(_))) => Some(ADOPTION),
+            Op::Blocks(BlockOp::Backup(
+                BlockBackupOp::SetPieces(_) | BlockBackupOp::RecordFlushed(_),
+            )) => Some(PIECES),
+            Op::Restore(step) if step.action == RestoreAction::EndAtFlushed => Some(PIECES),
             Op::Blocks(BlockOp::Backup(_)) => Some(BLOCK_BACKUP),
             Op::Survey(_) => Some(DIFFERENCES),
             Op::RecordAccess { .. } => Some(ACCESS_TIMES),

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use metafs_namespace::block_backup::{Era, Mark};
+use metafs_namespace::block_backup::{Era, Line, Mark};
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::settings::BackupSettings;
 use serde::{Deserialize, Serialize};
@@ -19,6 +19,9 @@ pub struct CatalogRequest {
     pub worker: SocketAddr,
     /// It may be empty.
     pub questions: Vec<Question>,
+    /// Workers of 0.3.0 leave it out. They would take a block with several pieces for damaged.
+    #[serde(default)]
+    pub pieces: bool,
 }
 
 /// Asks for the row of a block.
@@ -60,6 +63,9 @@ pub struct Answer {
     pub block: Option<FileBlock>,
     /// The JSON of a [`FileBlock`] leaves its mark out.
     pub mark: Option<Mark>,
+    /// Likewise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<Box<Line>>,
     /// `None`: the question names no DataNode that has registered.
     pub datanode: Option<DatanodeAddress>,
 }

@@ -2,21 +2,55 @@
 
 use std::net::SocketAddr;
 
-use metafs_namespace::block_backup::Mark;
-use metafs_namespace::blocks::{Block, Target};
+use metafs_namespace::block_backup::{Lookup, Mark, PieceList};
+use metafs_namespace::blocks::{Block, FileBlock, Target};
 use serde::{Deserialize, Serialize};
 
 use crate::Problem;
 
-/// Work on one version of a block. It may be done late, and more than once.
+/// Work on one line of a block. It may be done late, and more than once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Job {
-    /// The version.
+    /// The version that DataNodes are asked for.
     pub block: Block,
     /// The mark of the block when the job was made.
     pub mark: Option<Mark>,
     /// What to do.
     pub task: Task,
+    /// `None` before format 6; see [`Self::lookup`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lookup: Option<Box<Lookup>>,
+    /// An upload from a replica keeps the pieces of the mark before this offset.
+    #[serde(default)]
+    pub start: u64,
+}
+
+impl Job {
+    /// A job as format 5 has them: for a whole block, which is one object.
+    pub fn whole(row: &FileBlock, task: Task) -> Self {
+        Self { block: row.block, mark: row.mark, task, lookup: None, start: 0 }
+    }
+
+    /// The bytes that the job is about, and how they are found.
+    pub fn lookup(&self) -> Lookup {
+        self.lookup.as_deref().cloned().unwrap_or_else(|| {
+            let row = FileBlock { mark: self.mark, ..FileBlock::committed(self.block) };
+            let mut lookup = Lookup::of(&row, true);
+            lookup.may_list = false;
+            lookup
+        })
+    }
+
+    /// The bytes that the job is expected to move.
+    pub fn bytes(&self) -> u64 {
+        let end = self.lookup.as_ref().map_or(self.block.length, |own| own.wanted.length);
+        end.saturating_sub(self.start)
+    }
+
+    /// Returns the result that says which objects exist, in a form that the leader knows.
+    pub fn stored(&self, list: PieceList) -> JobResult {
+        if self.lookup.is_some() { JobResult::Pieces(list) } else { JobResult::Stored(list.mark()) }
+    }
 }
 
 /// What a worker does with a block.
@@ -26,20 +60,22 @@ pub enum Task {
     Upload {
         /// The number of its era.
         era: u32,
-        /// The replica to read; `None`: the present object.
+        /// The replica to read; `None`: the present objects.
         source: Option<Target>,
     },
     /// Writes a replica from the object.
     Load(Target),
-    /// Looks for an object, and reads all of it.
+    /// Looks for the objects, and reads all of them.
     Check,
 }
 
 /// How a [`Job`] has ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JobResult {
-    /// This object has the bytes of the block.
+    /// This object has the bytes of the block. It answers a job of format 5.
     Stored(Mark),
+    /// These objects have the beginning of the block. A check may find less than it wants.
+    Pieces(PieceList),
     /// The DataNode has the replica.
     Loaded,
     /// The store says that it has no object, or the object is damaged.

@@ -13,9 +13,8 @@ use metafs_datanodes::{AdminState, DatanodeInfo, Datanodes, Location, Registrati
 use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_namespace::access::Access;
 use metafs_namespace::block_backup::Eras;
-use metafs_namespace::blocks::{FileBlock, FileBlocks};
-use metafs_namespace::settings::BackupMode;
-use metafs_namespace::{Action, Caller, ErrorKind, FsError, RowsError};
+use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::{Action, Caller, ErrorKind, FsError};
 
 use crate::{Backend, CommittedView};
 
@@ -32,7 +31,7 @@ pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
 
 /// Reads the objects of blocks. It retries a store that fails for as long as clients wait.
 pub trait BlockStore: Send + Sync {
-    /// Reads a range within the block.
+    /// Reads a range within the block. If the store lacks its end, the error follows the rest.
     fn read(&self, eras: Eras, block: &FileBlock, range: Range<u64>) -> Pieces;
 
     /// Returns the checksums that a replica of the first `length` bytes would have.
@@ -114,55 +113,6 @@ fn location(worker: SocketAddr, alias: usize) -> Location {
     }
 }
 
-/// Lets an open file end with its stored bytes, if the DataNodes of its last block are gone.
-///
-/// Clients read nothing of a file unless a DataNode tells the length of that block. This hides the
-/// loss from the reader, so it applies only while a restored cluster is read-only. A file in a
-/// snapshot keeps its length.
-///
-/// # Errors
-/// If rows cannot be read.
-pub fn hide_lost_end(
-    view: &CommittedView<'_>,
-    datanodes: &Datanodes,
-    file: &mut FileBlocks,
-) -> Result<(), RowsError> {
-    if !file.under_construction {
-        crate::file_end::fall_back_to_object(datanodes, file);
-        return Ok(());
-    }
-    let Some((start, last)) = file.last.as_ref().filter(|(_, last)| last.is_being_written()) else {
-        return Ok(());
-    };
-    if view.tablestore_mode()? != BackupMode::Recovery
-        || !datanodes.is_lost_end(last, Instant::now())
-        || view.eras()?.all.is_empty()
-    {
-        return Ok(());
-    }
-    if let Some(source) = last.copy_of()
-        && let Some(source) = view.block_by_id(source.id)?
-    {
-        // Until a truncation has copied it, the file ends within this block.
-        let (end, id) = ((*start, source.block), last.block.id);
-        (file.length, file.under_construction) = (start + last.block.length, false);
-        let ends = file.blocks.last_mut().into_iter().chain(&mut file.last);
-        ends.filter(|(_, own)| own.block.id == id).for_each(|own| *own = end.clone());
-        return Ok(());
-    }
-    let (start, id, part) = (*start, last.block.id, last.backed_up_part());
-    let was_listed = file.blocks.pop_if(|(_, listed)| listed.block.id == id).is_some();
-    file.length = start + part.as_ref().map_or(0, |part| part.block.length);
-    file.last = part.map(|part| (start, part));
-    file.blocks.extend(file.last.clone().filter(|_| was_listed));
-    if file.last.is_none()
-        && let (Some(before), Some(stored)) = (start.checked_sub(1), view.block_by_id(id)?)
-    {
-        file.last = view.inode_blocks(stored.file, before, 1)?.and_then(|mut all| all.blocks.pop());
-    }
-    Ok(())
-}
-
 /// Waits until a DataNode has a block that only the store has, so that an append can continue it.
 ///
 /// # Errors
@@ -210,8 +160,8 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
     Ok(())
 }
 
-/// Waits before a truncation inside a block whose object has no mark yet. The object's name has the
-/// present length, so it could not be found afterwards. It also waits for a WARM or COLD block,
+/// Waits before a truncation inside a block whose object has no mark yet. Before format 6, the
+/// object could not be found afterwards. It also waits for a WARM or COLD block,
 /// because clients cannot open the file from the truncation until a DataNode has cut the block.
 ///
 /// # Errors

@@ -7,6 +7,11 @@ use std::time::Instant;
 
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
+use metafs_namespace::features::PIECES;
+use metafs_namespace::settings::BackupMode;
+use metafs_namespace::{ErrorKind, Failure, FsError};
+
+use crate::CommittedView;
 
 /// Returns the part of the block at `offset` that belongs to `file`.
 pub fn clip(file: &FileBlocks, offset: u64, stored: &FileBlock) -> Block {
@@ -19,22 +24,103 @@ pub fn is_last_block_complete(file: &FileBlocks) -> bool {
     file.last.as_ref().is_some_and(|(_, last)| !file.under_construction || !last.is_being_written())
 }
 
-/// Lets a closed file end with the object of its last block, if the replicas were appended to and
-/// then lost. The object may still have all bytes of the file.
+/// Lets a file that was open at a restore end with its stored bytes, if the DataNodes of its last
+/// block are gone, or if the restore is to a complete time. Returns whether it has done that.
+///
+/// Clients read nothing of a file unless a DataNode tells the length of that block. Only a
+/// read-only cluster hides a known loss: elsewhere, a reader gets an error after the stored bytes.
+/// A file in a snapshot keeps its length.
+///
+/// # Errors
+/// Retriable unless this server knows what the store has. Only the leader finds that out.
+pub fn hide_lost_end(
+    view: &CommittedView<'_>,
+    datanodes: &Datanodes,
+    file: &mut FileBlocks,
+) -> Result<bool, Failure> {
+    if !file.under_construction {
+        fall_back_to_object(datanodes, file);
+        return Ok(false);
+    }
+    let Some((start, last)) = file.last.clone().filter(|(_, last)| last.is_being_written()) else {
+        return Ok(false);
+    };
+    let Some(length) = restored_length(view, datanodes, &last)? else { return Ok(false) };
+    let id = last.block.id;
+    if let Some(source) = last.copy_of()
+        && let Some(source) = view.block_by_id(source.id)?
+    {
+        // Until a truncation has copied it, the file ends within this block.
+        (file.length, file.under_construction) = (start + last.block.length, false);
+        replace_end(file, id, &source.block);
+        return Ok(true);
+    }
+    let was_listed = file.blocks.pop_if(|(_, listed)| listed.block.id == id).is_some();
+    file.length = start + length;
+    file.last = (length > 0).then(|| (start, last.part(length)));
+    file.blocks.extend(file.last.clone().filter(|_| was_listed));
+    if file.last.is_none()
+        && let (Some(before), Some(stored)) = (start.checked_sub(1), view.block_by_id(id)?)
+    {
+        file.last = view.inode_blocks(stored.file, before, 1)?.and_then(|mut all| all.blocks.pop());
+    }
+    Ok(true)
+}
+
+/// The length that readers get of a block that is being written; `None`: they ask a DataNode.
+fn restored_length(
+    view: &CommittedView<'_>,
+    datanodes: &Datanodes,
+    last: &FileBlock,
+) -> Result<Option<u64>, Failure> {
+    let Some(restore) = view.restore_state()? else { return Ok(None) };
+    let is_read_only = view.tablestore_mode()? == BackupMode::Recovery;
+    let is_exact = last.ends_at_flushed(restore.flushed_through);
+    let is_lost =
+        (is_read_only || last.is_growing()) && datanodes.is_lost_end(last, Instant::now());
+    if !(is_exact || is_lost) || last.line_stamp() > view.eras()?.inherited_stamp() {
+        return Ok(None);
+    }
+    let known = last.extent().max(last.block.length);
+    if !last.is_growing() && datanodes.is_in_store(&last.part(known)) {
+        return Ok(Some(known));
+    }
+    let may_have_more = last.is_growing() && (!is_exact || last.stored_length() < known);
+    if may_have_more && view.format().has(PIECES) && !datanodes.has_searched(last) {
+        // So the block need not wait for a census.
+        datanodes.doubt_objects(&[last.block.id]);
+        let message =
+            format!("The leader is looking for {} in the object store; retry", last.block);
+        return Err(FsError::new(ErrorKind::Retriable, message).into());
+    }
+    let stored = datanodes.stored_length(last);
+    Ok(if (is_exact && stored >= last.extent()) || (is_lost && is_read_only) {
+        Some(stored)
+    } else {
+        (is_lost && stored > 0).then_some(stored.max(known))
+    })
+}
+
+/// Lets a closed file end with the objects of its last block, if the replicas were appended to and
+/// then lost. The objects may still have all bytes of the file.
 pub(crate) fn fall_back_to_object(datanodes: &Datanodes, file: &mut FileBlocks) {
     let Some((start, last)) = &file.last else { return };
     let needed = clip(file, *start, last).length;
     if last.is_finished() && last.block.length == needed {
         return;
     }
-    let Some(part) = last.backed_up_part().filter(|part| part.block.length >= needed) else {
-        return;
-    };
-    let now = Instant::now();
-    if datanodes.is_lost_end(last, now) || crate::locate(datanodes, last, now).is_empty() {
-        let ends = file.blocks.last_mut().into_iter().chain(&mut file.last);
-        ends.filter(|(_, own)| own.block.id == part.block.id).for_each(|end| end.1 = part.clone());
+    let (stored, now) = (datanodes.stored_length(last), Instant::now());
+    let part = last.part(stored.max(needed));
+    let is_lost = || crate::locate(datanodes, last, now).iter().all(|own| !own.datanode.is_live);
+    if (stored > 0 || datanodes.is_in_store(&part)) && is_lost() {
+        replace_end(file, part.block.id, &part);
     }
+}
+
+/// Replaces the last block of a file, which has this id.
+fn replace_end(file: &mut FileBlocks, id: u64, next: &FileBlock) {
+    let ends = file.blocks.last_mut().into_iter().chain(&mut file.last);
+    ends.filter(|(_, own)| own.block.id == id).for_each(|end| end.1 = next.clone());
 }
 
 #[cfg(test)]

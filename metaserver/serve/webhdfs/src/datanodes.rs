@@ -44,8 +44,10 @@ pub(crate) fn redirect_to_replica(
     opened: Option<OpenedFile>,
 ) -> Result<Outcome, WebHdfsError> {
     let (path, name) = (&call.path, block.block);
-    if call.backend().datanodes().is_read_from_store(block, Instant::now()) {
-        let reads = call.op != Op::Append;
+    let (datanodes, reads) = (call.backend().datanodes(), call.op != Op::Append);
+    if datanodes.is_read_from_store(block, Instant::now())
+        && (reads || datanodes.is_in_store(block))
+    {
         match choose(call).filter(|datanode| !reads || !needs_relay(call, datanode)) {
             Some(datanode) => return redirect_to(call, &datanode, opened),
             None if reads => return redirect::to_object_relay(call, name.id, opened),
@@ -56,7 +58,6 @@ pub(crate) fn redirect_to_replica(
     if replicas.is_empty() {
         check_reported(call.backend())?;
         let message = format!("No live DataNode has the block {name} of {path}");
-        let datanodes = call.backend().datanodes();
         if call.op == Op::Append && datanodes.awaits_holder_of(&name, Instant::now()) {
             return Err(FsError::new(ErrorKind::Retriable, message).into());
         }

@@ -20,8 +20,8 @@ enum Source {
     Content(Content),
     /// They are inline, and the client expects a redirect for this file.
     ThisServer(OpenedFile),
-    /// The file, and its block at the requested offset.
-    Datanodes(OpenedFile, FileBlock),
+    /// The file, and its block at the requested offset. `None`: only this server knows its end.
+    Datanodes(OpenedFile, Option<FileBlock>),
 }
 
 pub(crate) async fn open(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
@@ -64,11 +64,13 @@ async fn run(
             check_offset(inode.file().map_or(0, |file| file.length), offset, path)?;
         }
         let mut file = view.file_blocks(caller, path, offset, 1)?;
-        let last = file.last.clone();
-        metafs_frontend::block_store::hide_lost_end(view, call.backend().datanodes(), &mut file)?;
-        let block = file.blocks.into_iter().next().or(file.last).or(last);
+        if metafs_frontend::file_end::hide_lost_end(view, call.backend().datanodes(), &mut file)? {
+            return Ok(Source::Datanodes(inode.file_ref().into(), None));
+        }
+        let block = file.blocks.into_iter().next().or(file.last);
         let file = inode.file_ref().into();
-        Ok(block.map_or(Source::ThisServer(file), |(_, block)| Source::Datanodes(file, block)))
+        Ok(block
+            .map_or(Source::ThisServer(file), |(_, block)| Source::Datanodes(file, Some(block))))
     };
     let file = OpenedFile::of(call)?;
     let is_whole = opened::is_whole(call, offset, length);
@@ -83,9 +85,12 @@ async fn run(
         Source::Datanodes(file, block) => {
             call.backend().record_access(&call.caller.user, path).await;
             // After a second redirect, Hadoop's client would open its path again.
-            match call.is_relayed() || path != call.path {
-                true => Box::pin(relay::download(call, file, offset, length)).await,
-                false => datanodes::redirect_to_replica(call, &block, Some(file)),
+            match block {
+                _ if call.is_relayed() || path != call.path => {
+                    Box::pin(relay::download(call, file, offset, length)).await
+                }
+                Some(block) => datanodes::redirect_to_replica(call, &block, Some(file)),
+                None => redirect::to_relay(call, Some(file)),
             }
         }
         Source::ThisServer(file) => redirect::redirect(call, Some(file)),

@@ -119,6 +119,11 @@ pub async fn lost_ends(
                     && (known.is_lost_end(last, Instant::now()) || partial.contains(&last.block.id))
             });
             let Some((offset, last)) = last else { return Ok(None) };
+            if last.ends_at_flushed(view.flushed_through()?)
+                && known.stored_length(&last) >= last.extent()
+            {
+                return Ok(None);
+            }
             let source = last.copy_of().map(|source| view.block_by_id(source.id)).transpose()?;
             if let Some(source) = source.flatten().map(|stored| stored.block)
                 && source.block.length >= last.block.length
@@ -128,7 +133,11 @@ pub async fn lost_ends(
                 // DataNodes will make the copy for its truncation.
                 return Ok(None);
             }
-            Ok(Some((view.visible_path(file)?, describe(view, offset, last.block)?, last.block)))
+            Ok(Some((
+                view.visible_path(file)?,
+                describe(view, known, offset, last.block)?,
+                last.block,
+            )))
         });
         let Some((path, loss, block)) = found.await? else { continue };
         if lost.files.len() == MAX_FILES {

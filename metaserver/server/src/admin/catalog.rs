@@ -15,6 +15,7 @@ use metafs_frontend::Backend;
 use metafs_frontend::catalog::find_datanode;
 use metafs_frontend::replicas::BlockAccess;
 use metafs_namespace::FsError;
+use metafs_namespace::features::PIECES;
 
 use super::audit::Routine;
 use super::{AdminError, AdminState, parse};
@@ -34,13 +35,17 @@ async fn answer(
     peer: SocketAddr,
     body: &Bytes,
 ) -> Result<CatalogReply, AdminError> {
-    let CatalogRequest { mut worker, questions } = parse(body)?;
+    let CatalogRequest { mut worker, questions, pieces } = parse(body)?;
     if questions.len() > MAX_QUESTIONS {
         let message = format!("a request may have at most {MAX_QUESTIONS} questions");
         return Err(AdminError::new(ErrorCode::BadRequest, message));
     }
     let (node, shared) = (admin.node()?, admin.server.block_backup());
     node.read().await?;
+    if !pieces && node.format().has(PIECES) {
+        let message = "the worker is too old for the cluster's format version: upgrade it";
+        return Err(AdminError::new(ErrorCode::Conflict, message));
+    }
     let unavailable = |why: &str| AdminError::new(ErrorCode::Unavailable, why);
     let backend = shared.backend.get().and_then(Weak::upgrade);
     let backend = backend.ok_or_else(|| unavailable("the server does not serve clients"))?;
@@ -70,7 +75,9 @@ fn read(
         let mut answers = Vec::new();
         for (question, datanode) in questions.iter().zip(datanodes) {
             let block = view.block_by_id(question.block)?.map(|stored| stored.block);
-            answers.push(Answer { mark: block.as_ref().and_then(|own| own.mark), block, datanode });
+            let (mark, line) =
+                block.as_ref().map_or((None, None), |own| (own.mark, own.line.clone()));
+            answers.push(Answer { block, mark, line, datanode });
         }
         Ok(CatalogReply {
             cluster,

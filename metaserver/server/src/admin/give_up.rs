@@ -6,6 +6,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{GiveUpRequest, GivenUp};
+use metafs_datanodes::Datanodes;
 use metafs_frontend::CommittedView;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::BlockOp;
@@ -23,7 +24,7 @@ pub async fn post(
     let known = admin.server.datanodes();
     let found = read(&admin, |view| {
         let (offset, block) = known.block_to_give_up(view, &path, Instant::now())?;
-        Ok((block, describe(view, offset, block)?))
+        Ok((block, describe(view, known, offset, block)?))
     });
     let (block, loss) = found.await?;
     tracing::warn!(path, %block, "an administrator gives up the last block of a file");
@@ -34,11 +35,12 @@ pub async fn post(
 /// Says what a file loses with its last block, which starts at `offset`.
 pub(super) fn describe(
     view: &CommittedView<'_>,
+    known: &Datanodes,
     offset: u64,
     block: Block,
 ) -> Result<GivenUp, RowsError> {
-    let part = view.block_by_id(block.id)?.and_then(|stored| stored.block.backed_up_part());
-    let kept = part.map_or(0, |part| part.block.length);
-    let lost_bytes = block.length.saturating_sub(kept);
+    let row = view.block_by_id(block.id)?.map(|stored| stored.block);
+    let (flushed, kept) = row.map_or((0, 0), |row| (row.extent(), known.stored_length(&row)));
+    let lost_bytes = block.length.max(flushed).saturating_sub(kept);
     Ok(GivenUp { block: block.to_string(), lost_bytes, kept_bytes: offset + kept })
 }

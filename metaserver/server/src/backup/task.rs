@@ -84,6 +84,7 @@ mod tests {
             rows: 0,
             started_ms: 0,
             ended_ms: None,
+            flushed_through: 0,
         }
     }
 

@@ -20,13 +20,19 @@ pub fn leader_term(node: &Replica) -> Option<u64> {
 /// Whether an operation must pass [`prepare`].
 ///
 /// A truncation need not while no block was ever given out. Its jump would make a cluster without
-/// DataNodes seem to wait for them.
+/// DataNodes seem to wait for them. An append takes a stamp only for the block backup.
 pub fn is_needed(node: &Replica, op: &Op) -> bool {
+    let has_blocks = || {
+        let pool = node.view(|view| view.block_pool()).flatten();
+        !pool.is_ok_and(|pool| pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK))
+    };
     match op {
         Op::Client(_, Mutation::Truncate { .. })
-        | Op::AtMostOnce(_, _, Mutation::Truncate { .. }) => {
-            let pool = node.view(|view| view.block_pool()).flatten();
-            !pool.is_ok_and(|pool| pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK))
+        | Op::AtMostOnce(_, _, Mutation::Truncate { .. }) => has_blocks(),
+        Op::Client(_, Mutation::Append { .. }) | Op::AtMostOnce(_, _, Mutation::Append { .. }) => {
+            let has_eras =
+                !node.view(|view| view.eras()).flatten().is_ok_and(|own| own.all.is_empty());
+            has_eras && has_blocks()
         }
         _ => op.uses_block_counters(),
     }

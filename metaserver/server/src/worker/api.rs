@@ -56,8 +56,8 @@ impl WorkerMetrics {
                 Task::Check => "check",
             };
             let result = match result {
-                JobResult::Stored(_) | JobResult::Loaded => {
-                    self.bytes.get_or_create(&[("task", task)]).inc_by(job.block.length);
+                JobResult::Stored(_) | JobResult::Pieces(_) | JobResult::Loaded => {
+                    self.bytes.get_or_create(&[("task", task)]).inc_by(job.bytes());
                     "ok"
                 }
                 JobResult::Outdated => "outdated",

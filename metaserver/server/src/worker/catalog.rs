@@ -180,7 +180,7 @@ impl Asker {
     async fn ask(&mut self, server: &str, waiting: &mut Vec<Waiting>) -> anyhow::Result<()> {
         waiting.retain(|(_, sender)| !sender.is_closed());
         let questions = waiting.iter().map(|(question, _)| question.clone()).collect();
-        let request = CatalogRequest { worker: self.worker, questions };
+        let request = CatalogRequest { worker: self.worker, questions, pieces: true };
         let reply = self.peers.client(server)?.catalog(&request).await?;
         ensure!(reply.answers.len() == waiting.len(), "{server} has not answered each question");
         let access = Some(BlockAccess::open(reply.access, &self.keyring)?);
@@ -189,9 +189,10 @@ impl Asker {
         *self.known.lock() =
             Known { cluster, access, audits, eras: eras.clone(), time, failure: None };
         self.servers.voters = reply.voters;
-        for ((_, sender), Answer { block, mark, datanode }) in waiting.drain(..).zip(reply.answers)
+        for ((_, sender), Answer { block, mark, line, datanode }) in
+            waiting.drain(..).zip(reply.answers)
         {
-            let block = block.map(|block| FileBlock { mark, ..block });
+            let block = block.map(|block| FileBlock { mark, line, ..block });
             let (pool, eras, uploads) = (reply.pool.clone(), eras.clone(), reply.uploads);
             let entry = Entry { pool, eras, uploads, block, datanode };
             let _ = sender.send((reply.cluster.clone(), entry));

@@ -4,26 +4,25 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
 use metafs_backup::Horizon;
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::Piece;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// Further garbage is listed by a later search.
 const MAX_ENTRIES: usize = 200_000;
-const ENTRY: usize = 32;
+/// Set in the end of a piece if its start follows. Otherwise that is 0.
+const HAS_START: u64 = 1 << 63;
 
-/// For the id, the stamp and the length of each object, a log index from which no state needs it.
+/// For each object, a log index from which no state needs it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct List(BTreeMap<[u64; 3], u64>);
+pub struct List(BTreeMap<Piece, u64>);
 
 impl List {
     pub(super) fn len(&self) -> usize {
         self.0.len()
     }
 
-    pub fn entries(&self) -> impl Iterator<Item = (Block, u64)> {
-        self.0.iter().map(|(&[id, generation_stamp, length], &index)| {
-            (Block { id, generation_stamp, length }, index)
-        })
+    pub fn entries(&self) -> impl Iterator<Item = (Piece, u64)> {
+        self.0.iter().map(|(piece, index)| (*piece, *index))
     }
 
     /// Takes objects that are not needed at a log `index`, and returns those to delete. It lists the
@@ -31,16 +30,15 @@ impl List {
     pub fn sort_in(
         &mut self,
         former: &Self,
-        mut unneeded: Vec<Block>,
+        mut unneeded: Vec<Piece>,
         index: u64,
         horizon: Horizon,
-    ) -> Vec<Block> {
-        unneeded.retain(|&Block { id, generation_stamp, length }| {
-            let key = [id, generation_stamp, length];
-            let since = former.0.get(&key).copied().unwrap_or(index);
+    ) -> Vec<Piece> {
+        unneeded.retain(|piece| {
+            let since = former.0.get(piece).copied().unwrap_or(index);
             let is_over = since <= horizon.index;
             if !is_over && self.len() < MAX_ENTRIES {
-                self.0.insert(key, since);
+                self.0.insert(*piece, since);
             }
             is_over
         });
@@ -48,8 +46,14 @@ impl List {
     }
 
     pub fn encode(&self, horizon: Horizon) -> Bytes {
-        let numbers = self.0.iter().flat_map(|(key, index)| key.iter().chain([index]));
-        let mut bytes = Vec::from_iter(numbers.flat_map(|number| number.to_be_bytes()));
+        let mut bytes: Vec<u8> = Vec::new();
+        for (Piece { block, line, start, end }, index) in self.entries() {
+            let numbers = match start {
+                0 => vec![block, line, end, index],
+                _ => vec![block, line, end | HAS_START, start, index],
+            };
+            bytes.extend(numbers.into_iter().flat_map(u64::to_be_bytes));
+        }
         bytes.put_u64(hash(&bytes, horizon));
         bytes.into()
     }
@@ -59,8 +63,14 @@ impl List {
         let valid = bytes
             .split_last_chunk()
             .filter(|(body, end)| hash(body, horizon).to_be_bytes() == **end);
-        let entry = |mut at: &[u8]| ([at.get_u64(), at.get_u64(), at.get_u64()], at.get_u64());
-        Self(valid.iter().flat_map(|(body, _)| body.chunks_exact(ENTRY)).map(entry).collect())
+        let mut body = valid.map(|(body, _)| body).unwrap_or_default();
+        let mut number = || (body.len() >= size_of::<u64>()).then(|| body.get_u64());
+        let entry = || {
+            let (block, line, end) = (number()?, number()?, number()?);
+            let start = if end & HAS_START == 0 { 0 } else { number()? };
+            Some((Piece { block, line, start, end: end & !HAS_START }, number()?))
+        };
+        Self(std::iter::from_fn(entry).collect())
     }
 }
 

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, stream};
 use metafs_backup::{Horizon, StoreError};
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::Piece;
 use parking_lot::Mutex;
 
 pub use self::list::List;
@@ -31,8 +31,8 @@ pub trait Namespace: Sync {
     fn unneeded(
         &self,
         era: u64,
-        objects: Vec<Block>,
-    ) -> BoxFuture<'_, Result<(Vec<Block>, u64), StoreError>>;
+        objects: Vec<Piece>,
+    ) -> BoxFuture<'_, Result<(Vec<Piece>, u64), StoreError>>;
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -155,7 +155,7 @@ impl Pass<'_> {
         let mut counts = self.collector.counts.lock();
         for (object, index) in list.entries() {
             counts.objects += 1;
-            counts.bytes = counts.bytes.saturating_add(object.length);
+            counts.bytes = counts.bytes.saturating_add(object.length());
             counts.next_index = Some(counts.next_index.map_or(index, |known| known.min(index)));
         }
     }

@@ -13,9 +13,9 @@ impl Namespace for State {
     fn unneeded(
         &self,
         _: u64,
-        mut objects: Vec<Block>,
-    ) -> BoxFuture<'_, Result<(Vec<Block>, u64), StoreError>> {
-        objects.retain(|object| !self.1.contains(&object.id));
+        mut objects: Vec<Piece>,
+    ) -> BoxFuture<'_, Result<(Vec<Piece>, u64), StoreError>> {
+        objects.retain(|object| !self.1.contains(&object.block));
         Box::pin(async { Ok((objects, self.0)) })
     }
 }
@@ -53,6 +53,16 @@ async fn garbage_goes_at_the_horizon_unless_it_is_needed_again_or_of_another_lin
     assert_eq!(pass(&shelves, State(40, &[]), (2, 29), true).await, (3, 0));
     assert_eq!(pass(&shelves, State(50, &[256]), (2, 30), false).await, (1, 1));
     assert_eq!(pass(&shelves, State(60, &[]), (2, 59), true).await, (1, 1));
+}
+
+#[tokio::test]
+async fn a_list_keeps_the_start_of_a_piece() {
+    let (root, shelves) = store([0, 256]);
+    let piece = root.path().join("p/blocks/0000000000000001/00/0-7-1000000000000000000020");
+    fs::write(&piece, [0; 52]).unwrap();
+    assert_eq!(pass(&shelves, State(10, &[]), (1, 0), true).await, (3, 0));
+    assert_eq!(pass(&shelves, State(11, &[]), (1, 10), false).await, (0, 3));
+    assert!(!piece.exists());
 }
 
 #[tokio::test]

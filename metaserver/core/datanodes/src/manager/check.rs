@@ -42,7 +42,8 @@ impl Manager {
         }
         let is_only_in_store = self.backup.only_in_store.contains(id);
         if let Some(forecast) = &mut self.forecast {
-            forecast.record(id, rules::fate(block, origin, &holders), is_only_in_store);
+            let is_in_store = is_only_in_store || self.backup.ends.is_whole(id);
+            forecast.record(id, rules::fate(block, origin, &holders), is_in_store);
         }
         // Only its eviction may take the last replica of a COLD block.
         let is_evicted = tiered == Some(0) && !self.backup.is_evicting(id);
@@ -63,6 +64,7 @@ impl Manager {
                     && !is_only_in_store
                     && rules::needs_trimming(&block.block, &holders))
         });
+        let recovered = recovered.filter(|_| !self.backup.ends.holds(id));
         if recovered.is_none() {
             self.recoveries.forget(state, id);
         }

@@ -95,7 +95,13 @@ impl Recoveries {
         // this needs a request, waits until the DataNode counts as dead, and deletes no replica.
         let is_overdue = is_deserted && !is_void && !state.expects_datanodes(now);
         let is_requested = state.leadership.iter().any(|own| own.close_requests.contains(block.id));
-        if is_overdue && is_requested && round.may_command && self.may_give_up {
+        // A block that is cut to its stored bytes would outdate the replicas that come back.
+        if is_overdue
+            && is_requested
+            && stored.stored_length() == 0
+            && round.may_command
+            && self.may_give_up
+        {
             tracing::warn!(%block, "giving up an empty block whose DataNodes have not registered");
             self.proposals.push(BlockOp::GiveUp(block));
         }

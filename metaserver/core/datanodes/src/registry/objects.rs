@@ -20,6 +20,10 @@ impl State {
         let board = self.leadership.as_ref().map(|own| &own.board);
         objects::is_in_store(block, self.inherited_stamp, board)
     }
+
+    fn stored_length(&self, block: &FileBlock) -> u64 {
+        objects::stored_length(block, self.leadership.as_ref().map(|own| &own.board))
+    }
 }
 
 impl Datanodes {
@@ -39,12 +43,29 @@ impl Datanodes {
         self.state.read().is_in_store(block)
     }
 
-    /// Whether clients get a block from the store, because no DataNode that answers has it.
+    /// So many bytes at the start of a block are in the store, as far as this server knows.
+    pub fn stored_length(&self, block: &FileBlock) -> u64 {
+        self.state.read().stored_length(block)
+    }
+
+    /// Whether this server leads, and has looked for all that the store has of an open block.
+    pub fn has_searched(&self, block: &FileBlock) -> bool {
+        self.state.read().leadership.iter().any(|own| own.board.has_searched(block.block.id))
+    }
+
+    /// Whether clients get a block from the store, because no DataNode that answers has it. If the
+    /// store has only its beginning, they get that once no replica can be read at all.
     pub fn is_read_from_store(&self, block: &FileBlock, now: Instant) -> bool {
         let state = self.state.read();
-        !block.is_being_written() && state.is_in_store(block) && {
-            let holders = state.holders(block.block.id, now);
-            !holders.iter().any(|own| !own.standing.is_stale && objects::is_exact(block, own))
+        let holders = || state.holders(block.block.id, now);
+        if block.is_being_written() {
+            false
+        } else if state.is_in_store(block) {
+            !holders().iter().any(|own| !own.standing.is_stale && objects::is_exact(block, own))
+        } else {
+            state.stored_length(block) > 0
+                && !state.awaits_reports(now)
+                && holders().iter().all(|own| own.rank(&block.block).is_none())
         }
     }
 
@@ -57,7 +78,7 @@ impl Datanodes {
             && !block.pipeline.iter().flatten().any(|to| state.datanodes.contains_key(&to.datanode))
     }
 
-    /// Returns lost blocks of which the store has the beginning, from before an append.
+    /// Returns lost blocks of which the store has the beginning.
     pub fn partly_stored(&self, limit: usize) -> Vec<u64> {
         self.with_board(|board| board.partial.from(0).take(limit).collect()).unwrap_or_default()
     }
@@ -139,7 +160,7 @@ impl Datanodes {
                 && bytes < BATCH_BYTES
                 && let Some(job) = board.ready[lane as usize].pop_front()
             {
-                bytes = bytes.saturating_add(job.block.length);
+                bytes = bytes.saturating_add(job.bytes());
                 jobs.push(job);
             }
         });

@@ -1,8 +1,9 @@
 //! Decides how the replicas of a block and its object stand in for each other. Pure.
 
-use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::blocks::FileBlock;
 
 use super::{Condition, Holder, Surplus, surplus};
+use crate::ReplicaState;
 use crate::job_board::JobBoard;
 
 /// Whether the store has the whole block, or may have it and was not asked yet.
@@ -11,15 +12,31 @@ pub(crate) fn is_in_store(
     inherited_stamp: u64,
     board: Option<&JobBoard>,
 ) -> bool {
-    let (id, stamp) = (block.block.id, block.block.generation_stamp);
+    let (id, stamp) = (block.block.id, block.line_stamp());
     let is_possible = stamp <= inherited_stamp
         && block.is_finished()
         && block.mark.is_none_or(|mark| mark.valid < block.block.length);
     let is_found = || block.is_finished() && board.is_some_and(|own| own.found.contains(id));
-    // A snapshot may need only the beginning of a block whose later version is absent.
-    let is_stored_part = |own: &JobBoard| own.partial.contains(id) && block.backed_up().is_some();
-    (block.backed_up().is_some() || is_possible || is_found())
-        && board.is_none_or(|own| !own.absent.contains(id) || is_stored_part(own))
+    // A reader may need only the beginning of a block whose end is absent.
+    let is_beginning =
+        |own: &JobBoard| block.is_finished() && own.beginning(block) >= block.block.length;
+    let is_absent = board.is_some_and(|own| own.absent.contains(id));
+    ((block.backed_up().is_some() || is_possible || is_found()) && !is_absent)
+        || board.is_some_and(is_beginning)
+}
+
+/// So many bytes at the start of a block are in the store. The leader may know more than the row.
+pub(crate) fn stored_length(block: &FileBlock, board: Option<&JobBoard>) -> u64 {
+    let Some(board) = board else { return block.stored_length() };
+    let marked = if board.absent.contains(block.block.id) { 0 } else { block.stored_length() };
+    let known = marked.max(board.beginning(block));
+    if block.is_growing() {
+        known
+    } else if board.found.contains(block.block.id) {
+        block.block.length
+    } else {
+        known.min(block.block.length)
+    }
 }
 
 /// Whether a replica has the bytes of this version. A newer one may have others.
@@ -34,17 +51,21 @@ pub(crate) fn lacks_replica(block: &FileBlock, holders: &[Holder]) -> bool {
         // A recovery gives it the right length.
         false => holder.condition(&block.block) != Condition::Outdated,
     };
-    !block.has_targets()
+    !block.is_growing()
         && block.block.length > 0
         && !holders.iter().any(|holder| holder.standing.is_live && is_of_use(holder))
 }
 
-/// The replicas from which a block can be uploaded.
-pub(crate) fn sources<'a>(
-    block: &'a Block,
-    holders: &'a [Holder],
-) -> impl Iterator<Item = &'a Holder> {
-    holders.iter().filter(|own| own.condition(block) == Condition::Good && !own.standing.is_stale)
+/// Whether a block can be uploaded from a replica. One with a later stamp may be of another line.
+pub(crate) fn is_source(block: &FileBlock, holder: &Holder) -> bool {
+    let has_bytes = match holder.replica.state {
+        _ if !block.is_being_written() => holder.condition(&block.block) == Condition::Good,
+        ReplicaState::BeingWritten => true,
+        ReplicaState::Finalized => holder.replica.length >= block.extent(),
+        ReplicaState::WaitingForRecovery | ReplicaState::Damaged => false,
+    };
+    let is_current = holder.replica.generation_stamp == block.block.generation_stamp;
+    has_bytes && is_current && !holder.standing.is_stale
 }
 
 /// Chooses a bad replica whose DataNode could take one from the object instead.
@@ -86,6 +107,7 @@ pub(crate) fn evictable<'a>(
 #[cfg(test)]
 mod tests {
     use metafs_namespace::block_backup::Mark;
+    use metafs_namespace::blocks::Block;
 
     use super::*;
 
@@ -97,7 +119,8 @@ mod tests {
         let (part, mut board) = (lost.backed_up_part().unwrap(), JobBoard::default());
         board.absent.insert(1);
         assert!(!is_in_store(&part, 2, Some(&board)));
-        board.partial.insert(1);
+        board.beginnings.insert(1, part.prefix());
+        assert_eq!(stored_length(&lost, Some(&board)), 5);
         assert!(is_in_store(&part, 2, Some(&board)) && !is_in_store(&lost, 2, Some(&board)));
     }
 }

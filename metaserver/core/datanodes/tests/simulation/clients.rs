@@ -74,28 +74,39 @@ impl Cluster {
             return;
         }
         datanodes.sort_unstable();
+        self.update_pipeline(id, &datanodes);
+        self.finish(id, &datanodes, crashes);
+    }
+
+    /// Gives an open block a new stamp and these DataNodes.
+    pub fn update_pipeline(&mut self, id: u64, datanodes: &[usize]) {
+        let previous = self.stored(id).unwrap().block.block;
         let stamp = self.mutate(Mutation::NewGenerationStamp { holder: holder(), block: id });
         let Ok(Reply::GenerationStamp(generation_stamp)) = stamp else { panic!("{stamp:?}") };
-        let (next, pipeline) = (Block { generation_stamp, ..previous }, self.targets(&datanodes));
+        let (next, pipeline) = (Block { generation_stamp, ..previous }, self.targets(datanodes));
         self.mutate(Mutation::UpdatePipeline { holder: holder(), previous, next, pipeline })
             .unwrap();
-        self.finish(id, &datanodes, crashes);
+    }
+
+    /// Lets DataNodes have this version of a block, with 100 new bytes at its end.
+    pub fn send(&mut self, block: Block, datanodes: &[usize], state: ReplicaState) {
+        let token = (self.index as u32).to_be_bytes().repeat(25);
+        let extend = |content: &mut Bytes| {
+            content.truncate(block.length as usize - token.len());
+            *content = [&content[..], &token].concat().into();
+        };
+        extend(self.written.entry(block.id).or_default());
+        for &number in datanodes {
+            extend(self.datanodes[number].contents.entry(block.id).or_default());
+            self.datanodes[number].store(replica(block, state));
+        }
     }
 
     fn finish(&mut self, id: u64, datanodes: &[usize], crashes: bool) {
         let stored = self.stored(id).unwrap();
         let block = Block { length: stored.block.block.length + 100, ..stored.block.block };
         let state = if crashes { ReplicaState::BeingWritten } else { ReplicaState::Finalized };
-        let token = (self.index as u32).to_be_bytes().repeat(25);
-        let extend = |content: &mut Bytes| {
-            content.truncate(stored.block.block.length as usize);
-            *content = [&content[..], &token].concat().into();
-        };
-        extend(self.written.entry(id).or_default());
-        for &number in datanodes {
-            extend(self.datanodes[number].contents.entry(id).or_default());
-            self.datanodes[number].store(replica(block, state));
-        }
+        self.send(block, datanodes, state);
         let (path, holder) = (path(id), holder());
         let mutation = match crashes {
             true => Mutation::RecoverLease { path, holder },

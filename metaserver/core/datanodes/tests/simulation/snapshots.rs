@@ -12,7 +12,7 @@ use metafs_namespace::{Mutation, Op};
 use crate::cluster::{Cluster, DEAD_AFTER};
 
 impl Cluster {
-    fn take_snapshot(&mut self) {
+    pub fn take_snapshot(&mut self) {
         let (path, name) = (String::from("/"), "s".into());
         self.mutate(Mutation::Snapshot(SnapshotOp::Allow { path: path.clone() })).unwrap();
         self.mutate(Mutation::Snapshot(SnapshotOp::Create { path, name, schedule: None })).unwrap();

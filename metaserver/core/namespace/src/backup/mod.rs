@@ -48,6 +48,10 @@ pub struct RestoreState {
     pub started_ms: i64,
     /// When it ended, ms of replicated time.
     pub ended_ms: Option<i64>,
+    /// The open blocks whose lines have begun up to this stamp get no byte that was written after
+    /// the restored state, and the leader closes their files. 0: they get all that can be found.
+    #[serde(skip)]
+    pub flushed_through: u64,
 }
 
 impl RestoreState {

@@ -141,6 +141,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let message = format!("Expected restore step {}, got {number}", restore.next_step);
             return fail(ErrorKind::Io, message);
         }
+        if !matches!(action, RestoreAction::Complete(_)) {
+            // It holds only for the rows that were loaded before it.
+            restore.flushed_through = 0;
+        }
         match action {
             // As in a new cluster, the mode AsyncUpload now waits for the end of the restore.
             RestoreAction::Begin { .. } if resumes => {
@@ -180,6 +184,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     self.restore_row(row, key, value.as_ref(), false)?;
                 }
                 restore.rows += rows.len() as u64;
+            }
+            RestoreAction::EndAtFlushed => {
+                if self.records_lines()? {
+                    restore.flushed_through = self.block_pool()?.last_generation_stamp;
+                }
             }
             RestoreAction::Complete(totals) => {
                 if let Some(reason) = self.find_mismatch(totals)? {
@@ -422,6 +431,7 @@ fn new_restore(started_ms: i64) -> RestoreState {
         rows: 0,
         started_ms,
         ended_ms: None,
+        flushed_through: 0,
     }
 }
 

@@ -1,16 +1,23 @@
 //! What the namespace records about the objects of blocks in an object store.
 //!
-//! An object contains one version of a block, and is in an [`Era`]. The block's row then gets a
+//! An object contains a [`Piece`] of a block, and is in an [`Era`]. The block's row then gets a
 //! [`Mark`]. docs/internals/block-backup.md explains the rules.
 
 mod homes;
+mod line_ops;
+mod lines;
+mod lookup;
 mod ops;
+mod pieces;
 
 use metafs_format::tail::in_text_only;
 use serde::{Deserialize, Serialize};
 
 pub use self::homes::{Adoption, FormerHome, Home, Likeness};
-use crate::blocks::{Block, FileBlock};
+pub use self::lines::{Coverage, Line, Prefix};
+pub use self::lookup::Lookup;
+pub use self::pieces::{MAX_PIECES, Piece, PieceList};
+use crate::blocks::Block;
 use crate::settings::{BackupSettings, BlockPlace};
 
 /// The objects that one cluster has uploaded to one place.
@@ -33,17 +40,17 @@ pub struct Era {
     pub former: Vec<FormerHome>,
 }
 
-/// Says which object has the bytes of a block.
+/// Says how much of a block the store has. [`crate::blocks::FileBlock::pieces`] lists the objects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
     /// The position of its [`Era`] in the list.
     pub era: u32,
-    /// The version of the block that was uploaded, with the next field.
+    /// The line of the first piece, whose end is the next field.
     pub stamp: u64,
     pub length: u64,
-    /// So many bytes at the start of the object are still those of the block.
+    /// So many bytes at the start of the block are in the pieces.
     pub valid: u64,
-    /// The object is missing or changed. The mark stays, because the object may be put back.
+    /// An object is missing or changed. The mark stays, because the object may be put back.
     pub is_damaged: bool,
 }
 
@@ -55,32 +62,12 @@ impl Mark {
     }
 }
 
-impl FileBlock {
-    /// The mark, if its object has all recorded bytes of the block and no known damage.
-    pub fn backed_up(&self) -> Option<Mark> {
-        let is_whole = |mark: &Mark| mark.valid == self.block.length && !self.has_targets();
-        self.mark.filter(|mark| is_whole(mark) && !mark.is_damaged)
-    }
-
-    /// Whether the block has bytes, and no writer or recovery is changing them.
-    pub fn is_finished(&self) -> bool {
-        !self.is_being_written() && self.recovery.is_none() && self.block.length > 0
-    }
-
-    /// The beginning of the block that its object has, as a finished block.
-    pub fn backed_up_part(&self) -> Option<Self> {
-        let mark = self.mark.filter(|mark| !mark.is_damaged && mark.valid > 0)?;
-        let block = Block { length: mark.valid, ..self.block };
-        Some(Self { mark: Some(mark), ..Self::committed(block) })
-    }
-}
-
 /// An operation of the leader for the block backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BlockBackupOp {
     /// Adds an era at the place in the settings, unless the cluster has an open one there.
     OpenEra { name: u64, cluster: String },
-    /// Gives each block its mark, if the block still has this version.
+    /// Gives each block its mark, if the block still has this version. Format 5 needs it.
     SetMarks(Vec<(Block, Mark)>),
     /// Starts or cancels a drain, in which clients cannot change the namespace.
     SetDraining(bool),
@@ -90,6 +77,10 @@ pub enum BlockBackupOp {
     ApplyTiers,
     /// It fails if the settings name another home by now.
     Adopt(Adoption),
+    /// Gives each block its mark, unless the block has another line or a longer mark by now.
+    SetPieces(Vec<(Prefix, PieceList)>),
+    /// Raises the flushed length of each block that is still open, and still has this line.
+    RecordFlushed(Vec<Prefix>),
 }
 
 /// The eras of a namespace, and what its settings say about them.
@@ -139,33 +130,8 @@ impl Eras {
         self.configured.iter().chain(recorded.filter(differs))
     }
 
-    /// Whether the namespace needs the object of a `version` in the era with this name, now or
-    /// later. `block` is the row with its id.
-    pub fn needs(&self, era: u64, version: &Block, block: Option<&FileBlock>) -> bool {
-        let Some(block) = block else { return false };
-        let is_here = |mark: &Mark| self.get(mark.era).is_some_and(|its| its.name == era);
-        let is_named =
-            |mark: Mark| (mark.stamp, mark.length) == (version.generation_stamp, version.length);
-        let is_in_last = |mark: &Mark| mark.era as usize + 1 == self.all.len();
-        let is_copied = block.backed_up().filter(is_in_last).is_some_and(|mark| !is_here(&mark));
-        // The mark of the present version may be on its way, or a restore has missed it.
-        let may_be_marked = block.block.is_same_version(version) && !is_copied;
-        block.mark.filter(is_here).is_some_and(is_named) || may_be_marked
-    }
-
-    /// A block up to this stamp may have an object whose mark a restore has missed. 0: none may.
+    /// A line up to this stamp may have an object whose mark a restore has missed. 0: none may.
     pub fn inherited_stamp(&self) -> u64 {
         self.all.iter().filter_map(|era| era.last_stamp).max().unwrap_or(0)
-    }
-
-    /// All objects that have the bytes of `block` if they exist, the most likely one first.
-    pub fn candidates(&self, block: &Block, mark: Option<Mark>) -> Vec<Mark> {
-        let marked = mark.filter(|mark| mark.valid == block.length);
-        let marked = marked.map(|mark| Mark { is_damaged: false, ..mark });
-        let may_have = |(_, era): &(u32, &Era)| {
-            era.last_stamp.is_none_or(|last| block.generation_stamp <= last)
-        };
-        let exact = (0..).zip(&self.all).filter(may_have).map(|(at, _)| Mark::of(block, at));
-        marked.into_iter().chain(exact.filter(|exact| Some(*exact) != marked)).collect()
     }
 }

@@ -1,7 +1,6 @@
 //! Records eras and marks of the block backup, and closes files for a drain.
 
-use crate::block_backup::{Adoption, BlockBackupOp, Era, Eras, Mark};
-use crate::blocks::{Block, BlockOwner, FileBlock};
+use crate::block_backup::{Adoption, BlockBackupOp, Era, Eras};
 use crate::features::BLOCK_BACKUP;
 use crate::keys::{self, ERAS_KEY};
 use crate::ops::fail;
@@ -16,6 +15,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             BlockBackupOp::SetMarks(marks) => {
                 marks.iter().try_for_each(|(block, mark)| self.set_mark(block, *mark))?;
             }
+            BlockBackupOp::SetPieces(marks) => {
+                marks.iter().try_for_each(|(of, list)| self.set_pieces(*of, list))?;
+            }
+            BlockBackupOp::RecordFlushed(lengths) => self.record_flushed(lengths)?,
             BlockBackupOp::ApplyTiers => self.apply_tiers()?,
             BlockBackupOp::SetDraining(false) => self.state.drain_started_ms = None,
             BlockBackupOp::SetDraining(true) => {
@@ -100,16 +103,5 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let value = (!all.is_empty()).then(|| keys::encode(&all)).transpose()?;
         self.overlay.set_raw(ERAS_KEY, value)
-    }
-
-    fn set_mark(&mut self, block: &Block, mark: Mark) -> Result<(), RowsError> {
-        let Some(BlockOwner { file, index }) = self.row(&keys::block_owner(block.id))? else {
-            return Ok(());
-        };
-        let stored = self.block(file, index)?;
-        if stored.block != *block || stored.mark == Some(mark) {
-            return Ok(());
-        }
-        self.set_block(file, index, &FileBlock { mark: Some(mark), ..stored })
     }
 }

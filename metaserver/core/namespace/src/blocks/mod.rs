@@ -18,7 +18,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use crate::block_backup::Mark;
+use crate::block_backup::{Line, Mark};
 use crate::error::{ErrorKind, FsError};
 use crate::inode::layout::Layout;
 use crate::snapshots::Sharing;
@@ -84,7 +84,7 @@ pub struct FileBlock {
     pub pipeline: Option<Vec<Target>>,
     /// Set until the DataNodes have agreed on the block's length.
     pub recovery: Option<Recovery>,
-    /// Set once a version of the block was uploaded.
+    /// Set once bytes of the block were uploaded. [`Self::set_pieces`] changes it.
     #[serde(skip)]
     pub mark: Option<Mark>,
     /// The storage policy of its file. It follows a change of that within a short time.
@@ -96,6 +96,9 @@ pub struct FileBlock {
     /// and any DataNode may have data of the block.
     #[serde(skip)]
     pub has_unknown_pipeline: bool,
+    /// What the block backup records besides the mark.
+    #[serde(skip)]
+    pub line: Option<Box<Line>>,
 }
 
 impl FileBlock {
@@ -110,6 +113,7 @@ impl FileBlock {
             tier,
             sharing,
             has_unknown_pipeline,
+            line: None,
         }
     }
 

@@ -4,11 +4,9 @@ use std::ops::{Bound, ControlFlow};
 
 use bytes::Bytes;
 
-use crate::block_backup::Eras;
+use crate::block_backup::{Eras, Piece};
 use crate::blocks::block_ids::Jump;
-use crate::blocks::{
-    Block, BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock,
-};
+use crate::blocks::{BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock};
 use crate::caller::Caller;
 use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
@@ -61,12 +59,12 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ///
     /// # Errors
     /// If rows cannot be read.
-    pub fn unneeded_objects(&self, era: u64, objects: Vec<Block>) -> Result<Vec<Block>, RowsError> {
+    pub fn unneeded_objects(&self, era: u64, objects: Vec<Piece>) -> Result<Vec<Piece>, RowsError> {
         let (eras, mut unneeded) = (self.eras()?, Vec::new());
         // An incomplete namespace lacks blocks that were not removed.
         let is_complete = self.allows(Action::Assess)?;
         for object in objects.into_iter().filter(|_| is_complete) {
-            let block = self.block_by_id(object.id)?.map(|stored| stored.block);
+            let block = self.block_by_id(object.block)?.map(|stored| stored.block);
             unneeded.extend((!eras.needs(era, &object, block.as_ref())).then_some(object));
         }
         Ok(unneeded)
@@ -166,6 +164,29 @@ impl<R: Rows + ?Sized> View<'_, R> {
         ids.retain(|id| *id > after);
         ids.sort_unstable();
         Ok(ids)
+    }
+
+    /// Lists the blocks that are [open](FileBlock::is_open), also those of deleted files.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn open_blocks(&self) -> Result<Vec<FileBlock>, RowsError> {
+        let mut open = Vec::new();
+        for file in self.open_files(0)? {
+            let count = self.rows.inode(file)?.map_or(0, |inode| inode.block_count());
+            if let Some(index) = count.checked_sub(1) {
+                open.extend(self.rows.block(file, index)?.filter(FileBlock::is_open));
+            }
+        }
+        Ok(open)
+    }
+
+    /// See [`crate::backup::RestoreState::flushed_through`].
+    ///
+    /// # Errors
+    /// If the state of the restore cannot be read.
+    pub fn flushed_through(&self) -> Result<u64, RowsError> {
+        Ok(self.restore_state()?.map_or(0, |restore| restore.flushed_through))
     }
 
     fn ids(&self, prefix: &[u8], from: Bound<&[u8]>, limit: usize) -> Result<Vec<u64>, RowsError> {

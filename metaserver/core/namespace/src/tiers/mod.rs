@@ -54,7 +54,8 @@ impl FileBlock {
     /// The replicas that the block keeps with tiering; `None`: as many as its file asks for.
     pub fn tiered_replicas(&self) -> Option<u16> {
         let is_at_rest = || self.is_finished() && self.copied_to().is_none();
-        self.tier.tiered_replicas().filter(|_| is_at_rest() && self.backed_up().is_some())
+        let is_stored = || self.backed_up().is_some() && !self.has_pieces_of_origin();
+        self.tier.tiered_replicas().filter(|_| is_at_rest() && is_stored())
     }
 }
 

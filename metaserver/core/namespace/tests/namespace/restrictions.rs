@@ -120,8 +120,15 @@ fn restricted(set: Restrictions) -> Fs {
     }
     if let Some(phase) = phase {
         let cursor = Default::default();
-        let restore =
-            RestoreState { phase, cursor, next_step: 1, rows: 0, started_ms: 0, ended_ms: None };
+        let restore = RestoreState {
+            phase,
+            cursor,
+            next_step: 1,
+            rows: 0,
+            started_ms: 0,
+            ended_ms: None,
+            flushed_through: 0,
+        };
         rows.insert(keys::RESTORE_KEY.into(), keys::encode(&restore).unwrap());
     }
     fs

@@ -21,7 +21,7 @@ static QUESTIONS: Semaphore = Semaphore::const_new(32);
 
 /// Time for one DataNode to tell a length, and the number of DataNodes that are asked.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(4);
-const MAX_ASKED: usize = 3;
+pub(super) const MAX_ASKED: usize = 3;
 
 impl BlockAccess {
     /// Connects to the DataNode of a replica. The caller limits the time.
@@ -51,6 +51,19 @@ impl BlockAccess {
         Link::open(dial(ip, data_port).await?, sasl, extended(pool, block), token).await
     }
 
+    /// See [`visible_length::ask`].
+    pub(super) async fn ask_length(
+        &self,
+        user: &str,
+        pool: &str,
+        block: Block,
+        location: &Location,
+    ) -> io::Result<u64> {
+        let Registration { ip, rpc_port, .. } = location.datanode.registration;
+        let token = self.token(user, pool, block.id, Mode::Read);
+        visible_length::ask(dial(ip, rpc_port).await?, extended(pool, block), &token).await
+    }
+
     /// Returns how much of a block its writer has flushed.
     pub async fn visible_length(
         &self,
@@ -59,14 +72,13 @@ impl BlockAccess {
         block: Block,
         locations: &[Location],
     ) -> io::Result<u64> {
-        let token = self.token(user, pool, block.id, Mode::Read);
         // Until the writer has built its pipeline, no DataNode has a replica.
         let mut result = Ok(block.length);
         for datanode in locations.iter().take(MAX_ASKED) {
             let Registration { ip, rpc_port, .. } = datanode.datanode.registration;
             let question = Box::pin(async {
                 let _permit = QUESTIONS.acquire().await;
-                visible_length::ask(dial(ip, rpc_port).await?, extended(pool, block), &token).await
+                self.ask_length(user, pool, block, datanode).await
             });
             match timeout(QUESTION_TIMEOUT, question).await.unwrap_or_else(|late| Err(late.into()))
             {

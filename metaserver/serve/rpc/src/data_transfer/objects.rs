@@ -26,11 +26,16 @@ impl Responder<'_> {
         let mut pieces = store.read(eras, &block, offset..range.end as u64);
         // Only now can the client still be told the cause of a failure.
         let mut next = pieces.try_next().await.map_err(ReadError::Store)?;
+        if request.len > 0 && next.iter().all(|first| offset + first.len() as u64 <= request.offset)
+        {
+            return Err(ReadError::NoObject);
+        }
         self.accept_read(offset).await?;
         while let Some(piece) = next {
             self.send_packet(&packet::encode(number, offset, &piece, false)).await?;
             (offset, number) = (offset + piece.len() as u64, number + 1);
-            next = pieces.try_next().await?;
+            // The store may lack the rest of the last chunk.
+            next = if offset < end { pieces.try_next().await? } else { None };
         }
         Ok(self.send_packet(&packet::encode(number, offset, &[], false)).await?)
     }
@@ -47,7 +52,7 @@ impl Responder<'_> {
             .await
     }
 
-    /// Checks the token of a request, and returns the block if the store has its bytes up to `end`.
+    /// Checks the token of a request, and returns the block if it has the bytes up to `end`.
     async fn find_object(
         &mut self,
         header: BaseHeaderProto,
@@ -87,20 +92,21 @@ impl Responder<'_> {
     }
 }
 
-/// Returns the version of a block whose object has the bytes up to `end`.
+/// Returns the part of a block that has the bytes up to `end`, unless the store has none of it.
 ///
-/// The block's row chooses the object. So an old stamp does not reveal truncated bytes.
+/// The block's row chooses the objects. So an old stamp does not reveal truncated bytes.
 fn stored_part(entry: &Entry, wanted: &ExtendedBlockProto, end: u64) -> Option<FileBlock> {
     let block = entry.block.clone()?;
     let stamp = block.block.generation_stamp;
     if entry.pool != wanted.pool_id || stamp < wanted.generation_stamp {
         return None;
     }
-    let may_exist = block.is_finished() && stamp <= entry.eras.inherited_stamp();
-    let part = block.backed_up_part();
+    let (stored, needed) = (block.stored_length(), end.max(wanted.num_bytes()));
     // A file in a snapshot may end before an append, whose object may never have been made.
-    let suffices = |part: &FileBlock| end.max(wanted.num_bytes()) <= part.block.length;
-    let whole = Some(block).filter(|_| may_exist && !part.as_ref().is_some_and(suffices));
-    let mut choices = part.into_iter().chain(whole);
-    choices.rfind(|choice| end <= choice.block.length)
+    let length = match stored >= needed || block.is_growing() {
+        true => stored.max(needed),
+        false => block.block.length,
+    };
+    let may_exist = stored > 0 || block.line_stamp() <= entry.eras.inherited_stamp();
+    (may_exist && end <= length).then(|| block.part(length))
 }

@@ -112,7 +112,7 @@ pub(crate) async fn download(
         let is_whole = opened::is_whole(call, offset, length);
         let path = opened::present_path(view, caller, path, opened, is_whole)?;
         let mut file = view.file_blocks(caller, &path, 0, u64::MAX)?;
-        metafs_frontend::block_store::hide_lost_end(view, transfer.datanodes(), &mut file)?;
+        metafs_frontend::file_end::hide_lost_end(view, transfer.datanodes(), &mut file)?;
         Ok(file)
     };
     let mut file = call.backend().query(Freshness::Relayed, find).await?;

@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use metafs_backup::{BlockObjects, StoreError, StoreErrorKind};
 use metafs_block_store::garbage::{Collector, Namespace};
 use metafs_namespace::Action;
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::Piece;
 use parking_lot::MutexGuard;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
@@ -125,8 +125,8 @@ impl Namespace for Owner<'_> {
     fn unneeded(
         &self,
         era: u64,
-        objects: Vec<Block>,
-    ) -> BoxFuture<'_, Result<(Vec<Block>, u64), StoreError>> {
+        objects: Vec<Piece>,
+    ) -> BoxFuture<'_, Result<(Vec<Piece>, u64), StoreError>> {
         Box::pin(async move {
             let is_same = |now: BlockObjects| {
                 now.horizon.lineage == self.blocks.horizon.lineage && now.eras.contains(&era)

@@ -7,8 +7,8 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_block_store::Shelf;
 use metafs_datanodes::BlockSet;
-use metafs_namespace::block_backup::{Eras, Mark};
-use metafs_namespace::blocks::{Block, BlockOwner};
+use metafs_namespace::block_backup::{Eras, Piece};
+use metafs_namespace::blocks::BlockOwner;
 use metafs_namespace::{Rows, RowsError, View};
 use parking_lot::Mutex;
 
@@ -56,9 +56,8 @@ async fn read_marks(
         let blocks;
         (blocks, next) = read(member, move |view, _| view.scan_blocks(from, STEP)).await?;
         for stored in blocks {
-            let (id, Some(mark)) = (stored.block.block.id, stored.block.backed_up()) else {
-                continue;
-            };
+            let id = stored.block.block.id;
+            let Some(mark) = stored.block.mark.filter(|mark| !mark.is_damaged) else { continue };
             marked.entry(mark.era).or_default().insert(id);
             drawn.push((lots.hash_one(id), id));
             if drawn.len() > sample {
@@ -78,11 +77,16 @@ async fn tick_off(
     unseen: &Mutex<BlockSet>,
 ) -> Result<(), StoreError> {
     let list = |directory: String| async move {
-        let mut after = None;
+        let (mut after, mut listed) = (None, Vec::<Piece>::new());
         loop {
-            let (mut versions, next) = shelf.list_readable(&directory, after).await?;
-            versions.retain(|version| unseen.lock().contains(version.id));
-            let seen = read(member, move |view, _| with_mark(view, &versions)).await?;
+            let (mut page, next) = shelf.list_readable(&directory, after).await?;
+            page.retain(|piece| unseen.lock().contains(piece.block));
+            // The pieces of the last block of a page may continue on the next one.
+            let last = listed.last().map(|piece| piece.block);
+            listed.retain(|piece| Some(piece.block) == last);
+            listed.extend(page);
+            let pieces = listed.clone();
+            let seen = read(member, move |view, _| with_mark(view, &pieces)).await?;
             unseen.lock().remove_all(&seen);
             if next.is_none() {
                 return Ok(());
@@ -93,12 +97,13 @@ async fn tick_off(
     stream::iter(shelf.directories().await?).map(Ok).try_for_each_concurrent(LISTINGS, list).await
 }
 
-/// Returns the blocks whose marks name one of these versions.
-fn with_mark(view: &View<'_, dyn Rows + '_>, versions: &[Block]) -> Result<BlockSet, RowsError> {
+/// Returns the blocks whose marks name only `listed` pieces. Those of one block are adjacent.
+fn with_mark(view: &View<'_, dyn Rows + '_>, listed: &[Piece]) -> Result<BlockSet, RowsError> {
     let mut found = BlockSet::default();
-    for &Block { id, generation_stamp, length } in versions {
-        let is_named = |mark: Mark| (mark.stamp, mark.length) == (generation_stamp, length);
-        if view.block_by_id(id)?.and_then(|stored| stored.block.mark).is_some_and(is_named) {
+    for own in listed.chunk_by(|one, next| one.block == next.block) {
+        let id = own[0].block;
+        let marked = view.block_by_id(id)?.and_then(|stored| stored.block.pieces());
+        if marked.is_some_and(|list| list.pieces.iter().all(|piece| own.contains(piece))) {
             found.insert(id);
         }
     }

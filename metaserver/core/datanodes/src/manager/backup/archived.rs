@@ -63,8 +63,10 @@ impl Archived {
                 board.absent.remove(id);
             }
             _ if !self.blocks.contains(id) => {}
-            (JobResult::Stored(_), Task::Check) | (JobResult::Absent, _) => self.remove(board, id),
-            (JobResult::Stored(_), _) => {
+            (JobResult::Stored(_) | JobResult::Pieces(_), Task::Check) | (JobResult::Absent, _) => {
+                self.remove(board, id)
+            }
+            (JobResult::Stored(_) | JobResult::Pieces(_), _) if job.start == 0 => {
                 if self.repeated.is_empty() {
                     self.replacements.record(now);
                 }
@@ -106,7 +108,7 @@ impl Archived {
     pub fn allows_upload(&self, block: &FileBlock, has_replica: bool) -> bool {
         let id = block.block.id;
         !self.blocks.contains(id)
-            || (has_replica && (self.is_due(id) || block.backed_up().is_none()))
+            || (has_replica && (self.is_due(id) || block.stored_length() < block.extent()))
     }
 
     pub fn is_replacing(&self) -> bool {

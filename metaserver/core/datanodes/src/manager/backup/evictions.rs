@@ -5,12 +5,12 @@
 //! 1. It waits for the readers that know only its replicas.
 //! 2. It gets an object in this cluster's era, in which no former owner deletes anything.
 //! 3. It waits until the backup has its row, so that a restore finds the object.
-//! 4. A worker reads the whole object.
+//! 4. A worker reads all its pieces.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use metafs_namespace::block_backup::Mark;
+use metafs_namespace::block_backup::PieceList;
 use metafs_namespace::blocks::FileBlock;
 
 use super::Backup;
@@ -36,7 +36,7 @@ pub(super) struct Evictions {
     fresh_and_hot: BlockSet,
     readers: Gate<Instant>,
     journal: Gate<u64>,
-    read: BTreeMap<u64, (Mark, Instant)>,
+    read: BTreeMap<u64, (PieceList, Instant)>,
 }
 
 impl Evictions {
@@ -61,9 +61,9 @@ impl Evictions {
         (self.journal, self.read, self.due) = Default::default();
     }
 
-    pub fn record_read(&mut self, id: u64, mark: Mark, now: Instant) {
+    pub fn record_read(&mut self, id: u64, list: &PieceList, now: Instant) {
         if self.blocks.contains(id) {
-            self.read.insert(id, (mark, now));
+            self.read.insert(id, (list.clone(), now));
         }
     }
 
@@ -155,7 +155,8 @@ impl Backup {
         if delete.is_empty() || !(is_inherited || own.journal.admits(id)) {
             return is_postponed;
         }
-        let is_read = own.read.get(&id).is_some_and(|(mark, _)| Some(*mark) == block.mark);
+        let is_read =
+            own.read.get(&id).is_some_and(|(list, _)| Some(list) == block.pieces().as_ref());
         if is_inherited || !is_read {
             own.due.insert(id);
             return false;

@@ -4,12 +4,14 @@
 //! a job for a worker. A block has at most one job at a time, and is checked again after it.
 
 mod archived;
+mod ends;
 mod evictions;
 mod failures;
 mod gate;
 mod orders;
 mod rechecks;
 mod results;
+mod uploads;
 mod waiting;
 
 use std::time::{Duration, Instant};
@@ -17,19 +19,21 @@ use std::time::{Duration, Instant};
 use metafs_namespace::block_backup::{BlockBackupOp, Eras, Mark};
 use metafs_namespace::blocks::{BlockChanges, FileBlock};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::features::PIECES;
 use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::BlockBackupStatus;
 
 use self::archived::Archived;
+use self::ends::Ends;
 use self::evictions::Evictions;
 use self::failures::Failures;
 use self::rechecks::Rechecks;
 use self::waiting::Waiting;
 use super::round::Round;
 use crate::block_set::{BlockQueue, BlockSet};
-use crate::job_board::{BackupFacts, BackupReport, Lane};
+use crate::job_board::{BackupFacts, BackupReport, JobBoard, Lane};
 use crate::rules::{Holder, objects};
 use crate::state::State;
 
@@ -53,6 +57,10 @@ struct Context {
     pauses_evictions: bool,
     /// Blocks up to this id keep their replicas, because a move from HDFS is not finalized.
     held_through: u64,
+    /// The format version allows several objects for a block, and objects of open blocks.
+    has_pieces: bool,
+    /// See [`View::flushed_through`].
+    flushed_through: u64,
 }
 
 /// What the manager knows of a block besides its row and its replicas.
@@ -74,6 +82,9 @@ pub(super) struct Backup {
     /// See [`BackupReport::checked`].
     checked: Option<(u64, Instant)>,
     waiting: Waiting,
+    /// Open blocks whose flushed bytes wait for their upload.
+    flushed: BlockSet,
+    pub ends: Ends,
     borrowed: BlockSet,
     damaged: BlockSet,
     pub only_in_store: BlockSet,
@@ -106,6 +117,17 @@ pub(super) struct Backup {
     proposals: Vec<BlockBackupOp>,
     /// A doubt has ended in this step, and the counts will show the result in the next one.
     has_uncounted_checks: bool,
+}
+
+/// Whether what a worker has found of a block no longer applies, as after a cut to those bytes.
+fn is_search_outdated(board: &JobBoard, block: &FileBlock, is_end: bool) -> bool {
+    match board.absent.contains(block.block.id) {
+        // The mark of a copy comes from its source.
+        true if block.copy_of().is_some() => true,
+        true if block.extent() == 0 => !is_end,
+        true => !block.is_growing() && board.beginning(block) >= block.block.length,
+        false => !is_end,
+    }
 }
 
 impl Backup {
@@ -152,6 +174,8 @@ impl Backup {
                 && view.move_out_phase() == MoveOutPhase::Serving,
             pauses_evictions: settings.pauses_evictions(),
             held_through: view.block_pool()?.map_or(0, |pool| pool.held_through),
+            has_pieces: view.format().has(PIECES),
+            flushed_through: view.flushed_through()?,
             is_restored: mode == BackupMode::Recovery,
         };
         let (was_used, differs) = (self.is_used(), self.context != next);
@@ -184,9 +208,12 @@ impl Backup {
 
     /// Whether a block needs a check although its replicas are sound.
     pub fn concerns(&self, block: &FileBlock) -> bool {
-        let is_own = |mark: Mark| self.context.eras.is_own(mark.era);
+        let is_own =
+            |mark: Mark| self.context.eras.is_own(mark.era) && !block.has_pieces_of_origin();
         let sets = [
             &self.waiting.blocks,
+            &self.flushed,
+            &self.ends.blocks,
             &self.borrowed,
             &self.damaged,
             &self.archived.blocks,
@@ -218,11 +245,9 @@ impl Backup {
         if !lacks_replica {
             board.found.remove(id);
         }
-        // A block that was cut may have an object although its former version had none.
-        let is_cut =
-            board.partial.contains(id) && block.is_some_and(|own| own.backed_up().is_some());
-        if block.is_none() || is_cut {
-            board.absent.remove(id);
+        let end = block.filter(|block| self.context.is_end(block, holders));
+        if block.is_none_or(|block| is_search_outdated(board, block, end.is_some())) {
+            board.forget_search(id);
         }
         if block.is_none() {
             self.archived.forget(board, id);
@@ -230,30 +255,38 @@ impl Backup {
         let is_in_store =
             block.is_some_and(|block| objects::is_in_store(block, inherited_stamp, Some(board)));
         let is_given_up = circumstances.is_written_off && lacks_replica && !is_in_store;
-        if is_given_up || block.is_none_or(FileBlock::has_targets) {
+        let can_be_checked = |block: &FileBlock| match block.is_growing() {
+            true => self.context.has_pieces && (block.mark.is_some() || end.is_some()),
+            false => block.copy_of().is_none(),
+        };
+        let counted = block.filter(|_| !is_given_up);
+        let checkable = counted.filter(|block| can_be_checked(block));
+        if checkable.is_none() {
             self.doubted.remove(id);
         }
         let is_absent = board.absent.contains(id);
         self.only_in_store.set(id, lacks_replica && is_in_store);
-        let counted = block.filter(|_| !is_given_up);
-        self.count(id, counted, is_absent, round.now);
         let may_probe = is_in_store || !(round.awaits_reports || circumstances.awaits_report);
-        let is_known = is_absent
-            || block.is_some_and(|block| block.backed_up().is_some())
-            || (self.context.is_restored && board.found.contains(id));
-        self.unprobed.set(id, lacks_replica && may_probe && !is_known && !is_given_up);
-        let is_partial =
-            |block: &FileBlock| block.backed_up().is_none() && block.backed_up_part().is_some();
-        board.partial.set(id, lacks_replica && is_absent && block.is_some_and(is_partial));
+        let probed = checkable.filter(|_| end.is_some() || (lacks_replica && may_probe));
+        let is_probed = probed.is_none_or(|block| self.is_probed(board, block, end.is_some()));
+        self.unprobed.set(id, !is_probed);
+        match end {
+            Some(block) => self.ends.insert((&self.context, round), board, block, is_probed),
+            None => self.ends.remove(id),
+        }
+        let has_beginning = block.is_some_and(|block| board.beginning(block) > 0);
+        board.partial.set(id, lacks_replica && is_absent && has_beginning);
+        let is_intact = block.is_some_and(|block| uploads::has_intact_mark(state, block));
+        self.count(id, counted, (is_intact, is_absent), round.now);
         let is_cold =
             block.and_then(|block| self.tiered_replicas(state, block, holders)) == Some(0);
         self.loading.set(id, lacks_replica && is_in_store && !is_cold);
         if let Some(block) = block.filter(|_| self.archived.blocks.contains(id)) {
-            let can_upload = self.can_upload(block, holders);
+            let can_upload = self.can_upload(state, round, block, holders);
             self.archived.count(id, can_upload, lacks_replica);
         }
         let is_postponed = self.evict(state, round, id, block, holders);
-        let lane = block.and_then(|block| self.lane(round, block, holders));
+        let lane = block.and_then(|block| self.lane(state, round, block, holders));
         match lane {
             None => self.forget_failures(id),
             Some(_) if self.busy.contains(id) => {}
@@ -261,30 +294,55 @@ impl Backup {
         }
         is_postponed
             || (lacks_replica && !is_absent && !is_cold)
-            || (lane.is_none() && self.waiting.blocks.contains(id))
+            || (lane.is_none() && (self.waiting.blocks.contains(id) || self.flushed.contains(id)))
+            || self.ends.holds(id)
     }
 
-    fn count(&mut self, id: u64, block: Option<&FileBlock>, is_absent: bool, now: Instant) {
-        let Context { eras, is_enabled, is_restored, .. } = &self.context;
-        let object = block.and_then(FileBlock::backed_up).filter(|_| !is_absent);
+    /// Whether it is known what the store has of a block, and a writable namespace records that.
+    fn is_probed(&self, board: &JobBoard, block: &FileBlock, is_end: bool) -> bool {
+        let (id, is_restored) = (block.block.id, self.context.is_restored);
+        let is_whole = block.backed_up().is_some() || (is_restored && board.found.contains(id));
+        (board.has_searched(id) || (is_whole && !is_end))
+            && (is_restored || board.beginning(block) <= block.stored_length())
+    }
+
+    /// `is_intact`: see [`uploads::has_intact_mark`].
+    fn count(
+        &mut self,
+        id: u64,
+        block: Option<&FileBlock>,
+        (is_intact, is_absent): (bool, bool),
+        now: Instant,
+    ) {
+        let Context { eras, is_enabled, is_restored, has_pieces, .. } = &self.context;
         let finished = block.filter(|block| !block.is_being_written() && block.block.length > 0);
-        let is_marked =
-            |block: &FileBlock| block.mark.is_some_and(|own| own.valid == block.block.length);
-        let is_damaged = object.is_none() && finished.is_some_and(is_marked);
-        let is_own = object.is_some_and(|mark| eras.is_own(mark.era));
+        let open = block.filter(|block| *has_pieces && block.is_open() && block.extent() > 0);
+        let is_covered =
+            block.is_some_and(|own| own.mark.is_some_and(|mark| mark.valid >= own.extent()));
+        // Before format 6, only the mark of a whole block can be checked or copied.
+        let mark = block.and_then(|block| block.mark).filter(|_| *has_pieces || is_covered);
+        let is_damaged = mark.is_some() && !is_intact && finished.or(open).is_some();
+        let intact = mark.filter(|mark| is_intact && mark.valid > 0);
+        let is_foreign = intact.is_some_and(|mark| !eras.is_own(mark.era));
+        let has_objects =
+            is_intact && is_covered && !block.is_some_and(FileBlock::has_pieces_of_origin);
+        let is_own = has_objects && !is_foreign;
         let is_archived = block.is_some() && self.archived.blocks.contains(id);
-        let waiting = finished.filter(|_| *is_enabled && (!is_own || is_archived));
+        let needs_upload = *is_enabled && (!is_own || is_archived);
+        let waiting = finished.filter(|_| needs_upload);
+        self.flushed.set(id, needs_upload && open.is_some());
         let is_shown = *is_enabled || (*is_restored && (is_absent || is_archived));
         self.damaged.set(id, (is_damaged || is_archived) && is_shown);
-        let depends = (self.context.is_detached || !is_own)
+        let depends = (self.context.is_detached || is_foreign)
             && !is_restored
             && self.only_in_store.contains(id);
-        self.borrowed.set(id, ((waiting.is_some() && !is_own) || depends) && object.is_some());
+        let is_moving = is_foreign && needs_upload && finished.or(open).is_some();
+        self.borrowed.set(id, is_moving || (depends && intact.is_some()));
         match waiting {
             Some(FileBlock { block, .. }) => {
                 let is_fresh = self.changed.contains(id)
                     && self.checked.is_some()
-                    && object.is_none()
+                    && !has_objects
                     && !is_damaged;
                 self.waiting.insert(id, block.length, self.last_step.unwrap_or(now), is_fresh);
             }
@@ -293,10 +351,20 @@ impl Backup {
     }
 
     /// Decides which kind of job a block needs now.
-    fn lane(&self, round: &Round, block: &FileBlock, holders: &[Holder]) -> Option<Lane> {
+    fn lane(
+        &self,
+        state: &State,
+        round: &Round,
+        block: &FileBlock,
+        holders: &[Holder],
+    ) -> Option<Lane> {
         let id = block.block.id;
-        let upload = if self.waiting.is_fresh(id) { Lane::Fresh } else { Lane::Backlog };
-        if self.can_upload(block, holders) && !self.only_in_store.contains(id) {
+        let is_fresh = self.waiting.is_fresh(id) || block.is_open();
+        let upload = if is_fresh { Lane::Fresh } else { Lane::Backlog };
+        let can_upload = self.can_upload(state, round, block, holders);
+        let checks_first = self.unprobed.contains(id)
+            || (self.doubted.contains(id) && self.upload_start(state, block) > 0);
+        if can_upload && !checks_first && !self.only_in_store.contains(id) {
             // It ends a doubt too, and needs no former store.
             Some(upload)
         } else if self.archived.blocks.contains(id) {
@@ -306,25 +374,15 @@ impl Backup {
             Some(Lane::Check)
         } else if self.loading.contains(id) && round.may_command && !round.awaits_reports {
             Some(Lane::Load)
-        } else if self.can_upload(block, holders) {
+        } else if can_upload {
             Some(upload)
         } else {
             self.evictions.due.contains(id).then_some(Lane::Evict)
         }
     }
 
-    fn can_upload(&self, block: &FileBlock, holders: &[Holder]) -> bool {
-        let id = block.block.id;
-        let has_source = objects::sources(&block.block, holders).next().is_some();
-        self.context.era.is_some()
-            && self.waiting.blocks.contains(id)
-            && block.is_finished()
-            && (has_source || self.borrowed.contains(id))
-            && self.archived.allows_upload(block, has_source)
-    }
-
     pub fn take_proposals(&mut self) -> impl Iterator<Item = BlockOp> {
-        self.proposals.drain(..).map(BlockOp::Backup)
+        self.proposals.drain(..).map(BlockOp::Backup).chain(self.ends.take_proposals())
     }
 
     /// Ends a step. `is_current`: all changed blocks are checked; `is_settled`: all others too.

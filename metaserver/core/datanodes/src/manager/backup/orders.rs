@@ -1,11 +1,11 @@
 //! Makes jobs for the blocks whose turn it is, a little ahead of the workers.
 
+use metafs_namespace::block_backup::Lookup;
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::block_jobs::{Job, Task};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
-use rand::seq::IteratorRandom as _;
 
 use super::Backup;
 use crate::job_board::Lane;
@@ -20,10 +20,10 @@ use crate::{Datanodes, Location};
 const READY_BYTES: u64 = 1 << 30;
 
 fn weight(job: &Job) -> u64 {
-    job.block.length.clamp(READY_BYTES / 1024, READY_BYTES / 8)
+    job.bytes().clamp(READY_BYTES / 1024, READY_BYTES / 8)
 }
 
-fn target(Location { datanode, storage, .. }: Location) -> Target {
+pub(super) fn target(Location { datanode, storage, .. }: Location) -> Target {
     Target { datanode: datanode.registration.uuid, storage }
 }
 
@@ -79,11 +79,11 @@ impl Backup {
         is_queued: bool,
     ) -> Option<u64> {
         let id = block.block.id;
-        let holders = state.holders(id, round.now);
+        let holders = state.holders_of(block, round.now);
         if self.busy.contains(id) {
             return None;
         }
-        let Some(lane) = self.lane(round, block, &holders) else {
+        let Some(lane) = self.lane(state, round, block, &holders) else {
             // Its DataNode may have become stale, and no event tells of its return.
             if is_queued {
                 self.rest(id);
@@ -98,10 +98,10 @@ impl Backup {
                 .or_else(|| self.upload(state, round, block, &holders))?,
             Lane::Fresh | Lane::Backlog => self.upload(state, round, block, &holders)?,
         };
-        let mut job = Job { block: block.block, mark: block.mark, task };
-        if matches!(job.task, Task::Upload { .. }) && self.archived.is_due(id) {
-            job.mark.iter_mut().for_each(|mark| mark.is_damaged = true);
+        if matches!(task, Task::Upload { source: Some(_), .. }) {
+            self.waiting.start_upload(id, self.last_step.unwrap_or(round.now));
         }
+        let job = self.job(state, round, block, &holders, task);
         let weight = weight(&job);
         state.leadership.as_mut()?.board.ready[lane as usize].push_back(job);
         self.busy.insert(id);
@@ -109,32 +109,42 @@ impl Backup {
         Some(weight)
     }
 
+    fn job(
+        &self,
+        state: &State,
+        round: &Round,
+        block: &FileBlock,
+        holders: &[Holder],
+        task: Task,
+    ) -> Job {
+        if !self.context.has_pieces {
+            return Job::whole(block, task);
+        }
+        // A read-only namespace cannot record damage, after which other objects may stand in.
+        let (mut lookup, mut start) = (Lookup::of(block, !self.context.is_restored), 0);
+        let (id, stored) = (block.block.id, block.stored_length());
+        match task {
+            Task::Upload { source: Some(_), .. } => start = self.upload_start(state, block),
+            Task::Upload { source: None, .. } => lookup = lookup.up_to(stored),
+            Task::Check if self.ends.blocks.contains(id) => {
+                (lookup.limit, lookup.is_strict) = (self.context.limit_of_end(block), false);
+            }
+            // An upload will bring the rest.
+            Task::Check
+                if !self.unprobed.contains(id)
+                    && self.upload_start(state, block) > 0
+                    && self.can_upload(state, round, block, holders) =>
+            {
+                lookup = lookup.up_to(stored);
+            }
+            Task::Check | Task::Load(_) => {}
+        }
+        Job { lookup: Some(Box::new(lookup)), start, ..Job::whole(block, task) }
+    }
+
     /// It is another one for each job, and the same in each run of a simulation.
-    fn rng(&self) -> SmallRng {
+    pub(super) fn rng(&self) -> SmallRng {
         SmallRng::seed_from_u64(self.jobs)
-    }
-
-    fn upload(
-        &self,
-        state: &State,
-        round: &Round,
-        block: &FileBlock,
-        holders: &[Holder],
-    ) -> Option<Task> {
-        self.can_upload(block, holders).then(|| self.copy_into_era(state, round, block, holders))?
-    }
-
-    fn copy_into_era(
-        &self,
-        state: &State,
-        round: &Round,
-        block: &FileBlock,
-        holders: &[Holder],
-    ) -> Option<Task> {
-        let era = self.context.era?;
-        let source = objects::sources(&block.block, holders).choose(&mut self.rng());
-        let source = source.and_then(|holder| state.locate(holder, round.now)).map(target);
-        Some(Task::Upload { era, source })
     }
 }
 

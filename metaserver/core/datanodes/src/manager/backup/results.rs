@@ -3,8 +3,7 @@
 use std::mem::take;
 use std::time::{Duration, Instant};
 
-use metafs_namespace::block_backup::{BlockBackupOp, Mark};
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::{BlockBackupOp, PieceList, Prefix};
 use metafs_types::Problem;
 use metafs_types::block_jobs::{Job, JobResult, Task};
 
@@ -33,6 +32,7 @@ impl Backup {
         if is_changed {
             // The settings may name another store now.
             board.found = BlockSet::default();
+            self.ends.blocks.from(0).for_each(|id| board.forget_search(id));
         }
         if !self.context.is_restored {
             // A check allows the deletion of a bad replica only in the step after its result.
@@ -54,14 +54,20 @@ impl Backup {
         }
         self.busy.remove_all(&due);
         self.has_uncounted_checks = false;
-        let mut marks = Vec::new();
+        let (mut marks, mut lists) = (Vec::new(), Vec::new());
         for (job, result) in take(&mut board.finished) {
             self.archived.record(board, &job, &result, now);
-            marks.extend(self.finish(board, job, result, now));
+            match (self.finish(board, &job, result, now), &job.lookup) {
+                (Some(list), Some(lookup)) => lists.push((lookup.wanted, list)),
+                (Some(list), None) => marks.push((job.block, list.mark())),
+                (None, _) => {}
+            }
         }
         if !self.context.is_restored {
             let commands = marks.chunks(MAX_MARKS).map(<[_]>::to_vec);
             self.proposals.extend(commands.map(BlockBackupOp::SetMarks));
+            let commands = lists.chunks(MAX_MARKS).map(<[_]>::to_vec);
+            self.proposals.extend(commands.map(BlockBackupOp::SetPieces));
         }
         let hold = self.eviction_delay.clamp(MIN_HOLD, MAX_HOLD);
         due.extend(board.held.extract_if(.., |_, since| now >= *since + hold).map(|(id, _)| id));
@@ -86,15 +92,17 @@ impl Backup {
     fn finish(
         &mut self,
         board: &mut JobBoard,
-        Job { block, mark, task }: Job,
+        job: &Job,
         result: JobResult,
         now: Instant,
-    ) -> Option<(Block, Mark)> {
-        let id = block.id;
+    ) -> Option<PieceList> {
+        let id = job.block.id;
+        self.waiting.end_job(id, matches!(result, JobResult::Stored(_) | JobResult::Pieces(_)));
         if result.is_archived() {
             self.forget_failures(id);
             self.has_uncounted_checks |= self.doubted.remove(id);
-            let next = if task == Task::Check { &mut self.marked } else { &mut self.resting[0] };
+            let next =
+                if job.task == Task::Check { &mut self.marked } else { &mut self.resting[0] };
             next.insert(id);
             return None;
         }
@@ -107,37 +115,60 @@ impl Backup {
             }
             _ => self.forget_failures(id),
         }
-        let next = match result {
-            JobResult::Stored(stored) => Some(stored),
-            JobResult::Absent => mark
-                .filter(|mark| mark.valid == block.length)
-                .map(|mark| Mark { is_damaged: true, ..mark }),
+        let found = match result {
+            JobResult::Stored(mark) => Some(PieceList::of_mark(id, mark)),
+            JobResult::Pieces(list) => Some(list),
+            JobResult::Absent => None,
             _ => {
                 self.resting[0].insert(id);
                 return None;
             }
         };
-        if let (JobResult::Stored(read), Task::Check) = (&result, &task)
+        if let Some(read) = found.as_ref().filter(|_| job.task == Task::Check)
             && !self.facts.is_unverified
         {
-            self.evictions.record_read(id, *read, now);
-        }
-        let exists = result != JobResult::Absent;
-        if !exists && next.is_some() && !board.absent.contains(id) {
-            tracing::warn!(%block, "the object of a block is missing or damaged");
-        }
-        board.absent.set(id, !exists);
-        board.found.set(id, exists && task == Task::Check);
-        if exists && task != Task::Check {
-            self.repaired += u64::from(self.damaged.contains(id));
-            self.uploaded = (self.uploaded.0 + 1, self.uploaded.1.saturating_add(block.length));
-        }
-        self.has_uncounted_checks |= self.doubted.remove(id);
-        if !exists && !self.context.is_restored && next.is_some() && next != mark {
-            // A replica, or an object in an earlier era, may still have the block.
-            self.doubted.insert(id);
+            self.evictions.record_read(id, read, now);
         }
         self.marked.insert(id);
-        next.filter(|_| next != mark).map(|next| (block, next))
+        self.record_objects(board, job, found)
+    }
+
+    /// Takes what a job has `found` or written. Returns the new mark of its block, if it has one.
+    fn record_objects(
+        &mut self,
+        board: &mut JobBoard,
+        job: &Job,
+        found: Option<PieceList>,
+    ) -> Option<PieceList> {
+        let (id, is_check, lookup) = (job.block.id, job.task == Task::Check, job.lookup());
+        let (wanted, marked) = (lookup.wanted, lookup.marked.as_ref());
+        // Only a check from format 6 on tells how much there is of a block that is not whole.
+        let is_exact = is_check && job.lookup.is_some();
+        let untested = marked.filter(|list| list.valid < wanted.length && !is_exact);
+        let assumed = untested.map_or(0, |list| list.damaged_from.unwrap_or(list.valid));
+        let length = found.as_ref().map_or(assumed, |list| list.valid);
+        let exists = found.is_some() && length >= wanted.length;
+        let damaged = marked.filter(|list| length < list.valid);
+        if damaged.is_some() && !board.absent.contains(id) {
+            tracing::warn!(block = %job.block, "the object of a block is missing or damaged");
+        }
+        board.forget_search(id);
+        board.absent.set(id, !exists);
+        if length > 0 && (!exists || (is_check && self.ends.blocks.contains(id))) {
+            board.beginnings.insert(id, Prefix { length, ..wanted });
+        }
+        board.found.set(id, exists && is_check && [length, lookup.limit] == [job.block.length; 2]);
+        if exists && !is_check {
+            self.repaired += u64::from(self.damaged.contains(id) && job.start == 0);
+            self.uploaded = (self.uploaded.0 + 1, self.uploaded.1.saturating_add(job.bytes()));
+        }
+        // An upload that keeps pieces has not read them.
+        self.has_uncounted_checks |= job.start == 0 && self.doubted.remove(id);
+        if !self.context.is_restored && damaged.is_some_and(|list| list.damaged_from.is_none()) {
+            // A replica or other objects may still have the block.
+            self.doubted.insert(id);
+        }
+        let damaged = damaged.map(|list| PieceList { damaged_from: Some(length), ..list.clone() });
+        damaged.or(found).filter(|next| Some(next) != marked)
     }
 }

@@ -16,6 +16,8 @@ pub(super) struct Waiting {
     /// When blocks were finished. The time stays during an append, so that frequent appends cannot
     /// hide that no upload succeeds.
     fresh: BTreeMap<u64, Instant>,
+    /// The running uploads of those have all that was finished at these times.
+    uploading: BTreeMap<u64, Instant>,
     backlog: BlockSet,
     backlog_since: Option<Instant>,
 }
@@ -45,6 +47,20 @@ impl Waiting {
         }
         if self.backlog.remove(id) && self.backlog.is_empty() {
             self.backlog_since = None;
+        }
+    }
+
+    /// Notes an upload of all that a block had at this `time`.
+    pub fn start_upload(&mut self, id: u64, time: Instant) {
+        if self.is_fresh(id) {
+            self.uploading.insert(id, time);
+        }
+    }
+
+    /// Ends any job. After an upload, only what was appended meanwhile still waits.
+    pub fn end_job(&mut self, id: u64, has_succeeded: bool) {
+        if let Some(time) = self.uploading.remove(&id).filter(|_| has_succeeded) {
+            self.fresh.entry(id).and_modify(|since| *since = time.max(*since));
         }
     }
 
@@ -92,6 +108,11 @@ mod tests {
         waiting.insert(1, 155, later, true);
         waiting.remove(2, false);
         assert_eq!((waiting.bytes(), waiting.since()), (155, Some(start)));
+        for (has_succeeded, since) in [(false, start), (true, later)] {
+            waiting.start_upload(1, later);
+            waiting.end_job(1, has_succeeded);
+            assert_eq!(waiting.since(), Some(since));
+        }
         waiting.remove(1, false);
         assert_eq!((waiting.bytes(), waiting.since(), waiting.has_backlog()), (0, None, false));
     }

@@ -92,12 +92,9 @@ impl Store {
     fn check_counts(&self, cluster: &Cluster) {
         let (eras, mut waiting) = (cluster.view().eras().unwrap(), (0, 0));
         for stored in blocks(cluster) {
-            let Block { id, length, .. } = stored.block;
+            let Block { length, .. } = stored.block;
             assert!(
-                stored
-                    .mark
-                    .iter()
-                    .all(|mark| self.objects.contains_key(&Name::of(&eras, id, *mark)))
+                Name::marked(&eras, &stored).iter().all(|name| self.objects.contains_key(name))
             );
             if stored.backed_up().is_none() && !stored.is_being_written() {
                 waiting = (waiting.0 + 1, waiting.1 + length);

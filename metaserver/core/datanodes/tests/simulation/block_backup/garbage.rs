@@ -5,7 +5,7 @@ use std::mem::take;
 use bytes::Bytes;
 use metafs_backup::Horizon;
 use metafs_block_store::garbage::List;
-use metafs_namespace::blocks::Block;
+use metafs_namespace::block_backup::Piece;
 
 use super::site::Role;
 use super::store::Name;
@@ -23,7 +23,7 @@ pub struct Listing {
     horizon: Horizon,
     era: u64,
     former: List,
-    objects: Vec<Block>,
+    objects: Vec<Piece>,
 }
 
 impl World {
@@ -36,7 +36,7 @@ impl World {
             let former = List::decode(self.store.lists.entry(era).or_default(), horizon);
             let stored = self.store.objects.keys().filter(|name| name.era == era);
             let objects = match self.luck.allows(0.6) {
-                true => stored.map(Name::version).collect(),
+                true => stored.map(|name| name.piece).collect(),
                 false => former.entries().map(|(object, _)| object).collect(),
             };
             self.requests
@@ -64,10 +64,8 @@ impl World {
             return;
         }
         let unneeded = cluster.view().unneeded_objects(era, objects).unwrap();
-        for Block { id, generation_stamp: stamp, length } in
-            next.sort_in(&former, unneeded, cluster.index, horizon)
-        {
-            self.requests.push((at, Request::Delete(Name { era, id, stamp, length })));
+        for piece in next.sort_in(&former, unneeded, cluster.index, horizon) {
+            self.requests.push((at, Request::Delete(Name { era, piece })));
         }
         self.requests.push((at, Request::SaveList(era, next.encode(horizon))));
     }

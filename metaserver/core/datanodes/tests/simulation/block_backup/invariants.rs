@@ -1,7 +1,7 @@
 //! What must hold in a world at all times, and what must hold once its faults have ended.
 
 use bytes::Bytes;
-use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::settings::Service;
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{MemoryRows, View};
@@ -35,10 +35,15 @@ impl World {
             }
             let valid = mark.map_or(0, |mark| mark.valid);
             assert!(marked.insert(block.id, valid) <= Some(valid), "a mark has shrunk: {row:?}");
-            let Some(mark) = mark else { continue };
-            let name = Name::of(&eras, block.id, mark);
-            let is_intact = self.store.objects.contains_key(&name) && !mark.is_damaged;
-            assert!(is_intact || self.removed.contains(&name), "a mark is wrong: {row:?}");
+            let is_explained =
+                |name: &Name| self.store.objects.contains_key(name) || self.removed.contains(name);
+            assert!(Name::marked(&eras, &row).iter().all(is_explained), "a mark is wrong: {row:?}");
+            // A truncation may have dropped the piece that is gone.
+            if let Some(mark) = mark.filter(|mark| mark.is_damaged) {
+                let era = eras.all[mark.era as usize].name;
+                let is_cause = |name: &Name| (name.era, name.piece.block) == (era, block.id);
+                assert!(self.removed.iter().any(is_cause), "a mark is not damaged: {row:?}");
+            }
         }
     }
 
@@ -62,8 +67,9 @@ impl World {
             assert!(is_saved(&cluster.rows), "the last copy was evicted: {row:?}");
             let latest = self.backups[site.backup].states.last().unwrap();
             assert!(is_saved(&latest.rows), "a restore lacks an evicted block: {row:?}");
-            let name = Name::of(&site.eras(), id, row.mark.unwrap());
-            self.sites[at].relied_on.insert(name);
+            let names = Name::marked(&site.eras(), &row);
+            assert!(!names.is_empty(), "an evicted block has no mark: {row:?}");
+            self.sites[at].relied_on.extend(names);
         }
     }
 
@@ -74,8 +80,9 @@ impl World {
         let (backup, chain) =
             (backup.unwrap_or(&self.backups[self.sites[at].backup]), self.sites[at].chain);
         // After the loss of an object, a block may fall back on a former one that is being deleted.
-        let is_twin = |other: &Name| other.era != name.era && other.id == name.id;
-        if self.unlucky.contains(&name.id) && self.removed.iter().any(is_twin) {
+        let id = name.piece.block;
+        let is_twin = |other: &Name| *other != name && other.piece.block == id;
+        if self.unlucky.contains(&id) && self.removed.iter().any(is_twin) {
             return Vec::new();
         }
         let owner = self.sites.iter().filter(|site| site.chain == backup.chain && self.owns(site));
@@ -83,7 +90,7 @@ impl World {
             owner.filter(|site| site.trusts_from <= chain || site.relied_on.contains(&name));
         let states = backup.states.iter().filter(|state| state.trusts_from <= chain);
         let all = owner.map(|site| &site.cluster.rows).chain(states.map(|state| &state.rows));
-        all.map(|rows| self.saved(rows, name.id).len()).collect()
+        all.map(|rows| self.saved(rows, id).len()).collect()
     }
 
     /// Ends all faults, and waits until each block has exactly its replicas and no garbage is left.
@@ -127,9 +134,10 @@ impl World {
     /// A block that has lost its object and its replicas stops all evictions until it is deleted.
     fn delete_damaged_files(&mut self) {
         for site in self.sites.iter_mut().filter(|site| site.is_writable()) {
-            for FileBlock { block, mark, .. } in blocks(&site.cluster) {
+            for row in blocks(&site.cluster) {
+                let FileBlock { block, mark, .. } = row;
                 if mark.is_some_and(|mark| mark.is_damaged)
-                    && self.store.find(&site.eras(), &block, mark).is_none()
+                    && !self.store.has(&site.eras(), &row, true)
                     && site.cluster.datanodes.iter().all(|own| own.read(block).is_none())
                 {
                     site.cluster.delete(block.id);
@@ -142,14 +150,14 @@ impl World {
         let (cluster, eras, role) = (&site.cluster, site.eras(), site.role);
         let is_tiering = self.owns(site) && cluster.view().settings().unwrap().tiers_blocks();
         for row in blocks(cluster) {
-            let FileBlock { block, mark, .. } = row;
-            let is_stored = self.store.find(&eras, &block, mark).is_some() && !row.has_targets();
+            let block = row.block;
+            let is_stored = self.store.has(&eras, &row, site.is_writable()) && !row.is_growing();
             if !site.is_writable() {
                 let is_right = !row.is_finished() || cluster.known().is_in_store(&row) == is_stored;
                 // A verification covers only marks, so a drill misses the removal of other objects.
                 let is_unnoticed = !is_stored
                     && row.backed_up().is_none()
-                    && self.removed.iter().any(|name| name.version() == block);
+                    && self.removed.iter().any(|name| row.prefix().has(&name.piece));
                 require(is_right || is_unnoticed, || format!("a drill is wrong about {row:?}"))?;
                 continue;
             }
@@ -183,13 +191,17 @@ impl World {
         }
         let opened = &self.backups[site.backup].eras;
         for name in self.store.objects.keys().filter(|name| opened.contains(&name.era)) {
-            let is_used = cluster.stored(name.id).map(|stored| stored.block).is_some_and(|row| {
-                let Block { id, generation_stamp, .. } = row.block;
-                let is_open = |era| eras.get(era).unwrap().last_stamp.is_none();
-                let is_final = row.backed_up().is_some_and(|mark| is_open(mark.era));
-                row.mark.is_some_and(|mark| Name::of(&eras, id, mark) == *name)
-                    || (generation_stamp == name.stamp && !is_final)
-            });
+            let is_used =
+                cluster.stored(name.piece.block).map(|own| own.block).is_some_and(|row| {
+                    let era = row.backed_up().map(|mark| &eras.all[mark.era as usize]);
+                    let open = era.filter(|era| era.last_stamp.is_none());
+                    // The mark of an upload from before a truncation may still arrive.
+                    let may_be_marked = open.is_none_or(|era| {
+                        era.name == name.era && name.piece.end >= row.block.length
+                    });
+                    Name::marked(&eras, &row).contains(name)
+                        || ((row.prefix().has(&name.piece) || row.is_suspect()) && may_be_marked)
+                });
             require(is_used, || format!("garbage is left: {name:?}"))?;
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Scenarios of one cluster with its marks, objects and loads.
 
 use metafs_datanodes::ReplicaState;
-use metafs_namespace::block_backup::{BlockBackupOp, Mark};
+use metafs_namespace::block_backup::{BlockBackupOp, Piece};
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::{BlockOp, RestoreAction, RestoreStep};
 use metafs_namespace::settings::BackupMode;
@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::restores::{restore, set_mode};
 
 /// Returns a cluster with one uploaded block on its only DataNode.
-fn with_block() -> (Cluster, Store, u64) {
+pub fn with_block() -> (Cluster, Store, u64) {
     let (mut cluster, mut store) = (Cluster::new(1), Store::default());
     let id = cluster.write(1, &[0], false);
     enable(&mut cluster);
@@ -76,7 +76,7 @@ fn a_drill_writes_nothing_and_its_own_blocks_never_get_the_owners_objects() {
     enable(&mut cluster);
     let own = cluster.write(1, &[0], false);
     let block = cluster.stored(own).unwrap().block.block;
-    let name = Name::of(&cluster.view().eras().unwrap(), own, Mark::of(&block, 0));
+    let name = Name::of(&cluster.view().eras().unwrap(), 0, Piece::whole(block));
     store.objects.insert(name, vec![0; 100].into());
     wipe(&mut cluster);
     store.run(&mut cluster, DEAD_AFTER + 20);

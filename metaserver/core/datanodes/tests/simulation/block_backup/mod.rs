@@ -1,7 +1,7 @@
 //! Runs the block backup against a model of workers and of their store.
 //!
-//! `counts` and `marks` test one cluster. `histories` and `races` test a `world` of clusters and
-//! backups, with tiering and the deletion of `garbage`, against its `invariants`.
+//! `counts`, `marks` and `pieces` test one cluster. `histories` and `races` test a `world` of
+//! clusters and backups, with tiering and the deletion of `garbage`, against its `invariants`.
 //! `e2e/soak block-rules` shows that the tests fail without each rule of the design.
 
 mod adoption;
@@ -10,6 +10,7 @@ mod garbage;
 mod histories;
 mod invariants;
 mod marks;
+mod pieces;
 mod races;
 mod site;
 mod store;

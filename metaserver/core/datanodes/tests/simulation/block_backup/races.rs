@@ -156,7 +156,8 @@ fn an_append_at_any_moment_of_an_eviction_keeps_its_pipeline() {
         }
         world.sites[0].cluster.append(id, false);
         world.settle();
-        assert_eq!(Vec::from_iter(world.store.objects.keys().map(|name| name.length)), [200]);
+        let stored = world.store.objects.keys().map(|name| (name.piece.start, name.piece.end));
+        assert_eq!(Vec::from_iter(stored), [(0, 100), (100, 200)]);
     }
 }
 

@@ -176,7 +176,8 @@ impl Site {
     pub fn verify(&self, store: &Store) {
         let (eras, mut unlisted) = (self.eras(), BlockSet::default());
         unlisted.extend(blocks(&self.cluster).iter().filter_map(|row| {
-            store.get(&eras, row.block.id, row.backed_up()?).is_none().then_some(row.block.id)
+            let marked = row.pieces().filter(|list| list.damaged_from.is_none())?;
+            store.get(&eras, &marked).is_none().then_some(row.block.id)
         }));
         self.cluster.known().doubt_with_absences(&unlisted);
     }

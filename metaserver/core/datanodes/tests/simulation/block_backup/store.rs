@@ -1,9 +1,10 @@
 //! A model of the object store, and of the requests with which a worker does a job.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use metafs_namespace::block_backup::{Eras, Mark};
+use metafs_namespace::block_backup::{Eras, Lookup, Piece, PieceList};
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_types::Problem;
 use metafs_types::block_jobs::{Job, JobResult, Task};
@@ -15,18 +16,18 @@ use crate::cluster::Cluster;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Name {
     pub era: u64,
-    pub id: u64,
-    pub stamp: u64,
-    pub length: u64,
+    pub piece: Piece,
 }
 
 impl Name {
-    pub fn of(eras: &Eras, id: u64, mark: Mark) -> Self {
-        Self { era: eras.get(mark.era).unwrap().name, id, stamp: mark.stamp, length: mark.length }
+    pub fn of(eras: &Eras, era: u32, piece: Piece) -> Self {
+        Self { era: eras.get(era).unwrap().name, piece }
     }
 
-    pub fn version(&self) -> Block {
-        Block { id: self.id, generation_stamp: self.stamp, length: self.length }
+    /// The objects that the mark of a block names.
+    pub fn marked(eras: &Eras, row: &FileBlock) -> Vec<Self> {
+        let Some(PieceList { era, pieces, .. }) = row.pieces() else { return Vec::new() };
+        pieces.into_iter().map(|piece| Self::of(eras, era, piece)).collect()
     }
 }
 
@@ -34,9 +35,9 @@ impl Name {
 #[derive(Clone)]
 pub enum Stage {
     Taken,
-    Read(Bytes),
-    /// The leader has confirmed the version, and the object is on its way to the store.
-    Sent(Mark, Bytes),
+    Read(Piece, Bytes),
+    /// The leader has confirmed the line, and the object is on its way to the store.
+    Sent(PieceList, Bytes),
     Done(JobResult),
 }
 
@@ -57,29 +58,44 @@ pub struct Store {
 }
 
 impl Store {
-    /// Reads a whole block as a worker does. A block with a good mark has only that object.
-    pub fn find(&self, eras: &Eras, block: &Block, mark: Option<Mark>) -> Option<(Mark, Bytes)> {
-        let mut candidates = eras.candidates(block, mark);
-        if candidates.first() == mark.as_ref() {
-            candidates.truncate(1);
+    /// Reads as much of a block as a worker does.
+    pub fn find(&self, eras: &Eras, lookup: &Lookup) -> Option<(PieceList, Bytes)> {
+        let read = |list: PieceList| self.get(eras, &list).map(|bytes| (list, bytes));
+        let assemble = |era: u32| {
+            let names = self.objects.keys().filter(|name| name.era == eras.all[era as usize].name);
+            lookup.assemble(eras, era, &Vec::from_iter(names.map(|name| name.piece)))
+        };
+        lookup.guesses(eras).into_iter().find_map(read).or_else(|| {
+            let lists = lookup.listed_eras(eras).into_iter().filter_map(assemble);
+            lists.min_by_key(|list| Reverse(list.valid)).and_then(read)
+        })
+    }
+
+    /// Reads the valid bytes of all pieces.
+    pub fn get(&self, eras: &Eras, list: &PieceList) -> Option<Bytes> {
+        let mut bytes = Vec::new();
+        for (piece, span) in list.spans() {
+            let object = self.objects.get(&Name::of(eras, list.era, piece))?;
+            bytes.extend_from_slice(&object[..(span.end - span.start) as usize]);
         }
-        candidates.into_iter().find_map(|mark| Some((mark, self.get(eras, block.id, mark)?)))
+        Some(bytes.into())
     }
 
-    /// Reads the valid bytes of an object.
-    pub fn get(&self, eras: &Eras, id: u64, mark: Mark) -> Option<Bytes> {
-        Some(self.objects.get(&Name::of(eras, id, mark))?.slice(..mark.valid as usize))
+    /// Whether a worker finds all that the store should have of a block.
+    pub fn has(&self, eras: &Eras, row: &FileBlock, is_strict: bool) -> bool {
+        let found = self.find(eras, &Lookup::of(row, is_strict));
+        found.is_some_and(|(list, _)| list.valid == row.extent())
     }
 
-    /// The bytes of a block that survive the loss of all disks.
-    pub fn saved(&self, eras: &Eras, FileBlock { block, mark, .. }: &FileBlock) -> Bytes {
-        let whole = self.find(eras, block, *mark).map(|(_, bytes)| bytes);
-        whole.or_else(|| self.get(eras, block.id, (*mark)?)).unwrap_or_default()
+    /// Those of these bytes that survive the loss of all disks.
+    pub fn saved(&self, eras: &Eras, row: &FileBlock) -> Bytes {
+        self.find(eras, &Lookup::of(row, true)).map(|(_, bytes)| bytes).unwrap_or_default()
     }
 
     /// Takes a job to its next stage. It starts even if its block has changed, as on a member that lags.
     pub fn advance(&mut self, cluster: &mut Cluster, job: &Job, stage: Stage) -> Stage {
-        let Job { block, mark, task } = job;
+        let (Job { block, task, start, .. }, lookup) = (job, job.lookup());
+        let wanted = lookup.wanted;
         let eras = cluster.view().eras().unwrap();
         let refused = JobResult::TransferFailed("refused".into());
         Stage::Done(match (stage, task) {
@@ -90,24 +106,27 @@ impl Store {
             (Stage::Taken, Task::Upload { source: Some(from), .. }) => {
                 let source =
                     cluster.datanodes.iter().find(|d| d.uuid == from.datanode && !d.is_down);
-                return source
-                    .and_then(|d| d.read(*block))
-                    .map_or(Stage::Done(refused), Stage::Read);
+                match source.and_then(|d| d.read(Block { length: wanted.length, ..*block })) {
+                    Some(all) => {
+                        return Stage::Read(wanted.piece(*start), all.slice(*start as usize..));
+                    }
+                    None => refused,
+                }
             }
             (Stage::Taken, _) if self.archived.contains(&block.id) => {
                 JobResult::archived("archived".into())
             }
-            (_, Task::Check) => {
-                self.find(&eras, block, *mark).map_or(JobResult::Absent, |(mark, _)| {
-                    self.checked.insert(block.id);
-                    JobResult::Stored(mark)
-                })
-            }
-            (Stage::Taken, _) => match self.find(&eras, block, *mark) {
-                Some((_, bytes)) => return Stage::Read(bytes),
-                None => JobResult::Absent,
+            (_, Task::Check) => self.find(&eras, &lookup).map_or(JobResult::Absent, |(list, _)| {
+                self.checked.insert(block.id);
+                job.stored(list)
+            }),
+            (Stage::Taken, _) => match self.find(&eras, &lookup) {
+                Some((list, bytes)) if list.valid >= wanted.length => {
+                    return Stage::Read(lookup.copy_of(&list), bytes);
+                }
+                _ => JobResult::Absent,
             },
-            (Stage::Read(bytes), Task::Load(to)) => {
+            (Stage::Read(_, bytes), Task::Load(to)) => {
                 let target = cluster.datanodes.iter_mut().find(|d| d.uuid == to.datanode);
                 if target.is_some_and(|d| d.receive(*block, bytes)) {
                     JobResult::Loaded
@@ -115,19 +134,20 @@ impl Store {
                     refused
                 }
             }
-            (Stage::Read(bytes), Task::Upload { era, .. }) => match cluster.stored(block.id) {
-                Some(now) if now.block.block == *block && now.block.is_finished() => {
-                    return Stage::Sent(Mark::of(block, *era), bytes);
+            (Stage::Read(piece, bytes), Task::Upload { era, .. }) => match cluster.stored(block.id)
+            {
+                Some(now) if now.block.line_stamp() == wanted.line => {
+                    return Stage::Sent(lookup.after_upload(*era, piece), bytes);
                 }
                 _ => JobResult::Outdated,
             },
-            (Stage::Sent(mark, bytes), _) => {
-                let name = Name::of(&eras, block.id, mark);
+            (Stage::Sent(list, bytes), _) => {
+                let name = Name::of(&eras, list.era, list.last());
                 let first = self.published.entry(name).or_insert(bytes.clone());
                 assert!(*first == bytes, "{name:?} had other bytes before");
                 self.objects.insert(name, bytes);
                 self.archived.remove(&block.id);
-                JobResult::Stored(mark)
+                job.stored(list)
             }
         })
     }

@@ -133,11 +133,12 @@ impl World {
         configure(&mut site.cluster, site.backup, BackupMode::AsyncUpload, true);
     }
 
-    /// Destroys the object that the mark of a block names.
+    /// Destroys one of the objects that the mark of a block names.
     pub fn lose_object(&mut self, at: usize, id: u64) {
         let site = &self.sites[at];
-        let Some(mark) = site.cluster.stored(id).unwrap().block.mark else { return };
-        let name = Name::of(&site.eras(), id, mark);
+        let names = Name::marked(&site.eras(), &site.cluster.stored(id).unwrap().block);
+        let Some(turn) = (self.now_ms as usize / 1000).checked_rem(names.len()) else { return };
+        let name = names[turn];
         self.store.objects.remove(&name);
         self.removed.insert(name);
         self.unlucky.insert(id);

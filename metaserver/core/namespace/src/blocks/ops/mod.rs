@@ -13,7 +13,6 @@ use std::sync::Arc;
 use metafs_format::Format;
 
 use crate::batch::Batch;
-use crate::block_backup::Mark;
 use crate::blocks::{AddedBlock, Block, BlockOwner, FileBlock, MAX_BLOCKS, Target};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::features::{CUT_BACK, SHORTER_COMMIT};
@@ -121,8 +120,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
     }
 
-    /// Replaces an existing block. It keeps its tier and its holds, and its mark unless `block` has
-    /// one.
+    /// Replaces an existing block. It keeps its tier, its holds and its line, and its mark unless
+    /// `block` has one.
     pub(crate) fn set_block(
         &mut self,
         id: u64,
@@ -130,23 +129,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         block: &FileBlock,
     ) -> Result<(), RowsError> {
         self.block_changes.blocks.push(block.block.id);
-        let FileBlock { mark, tier, sharing, .. } = self.block(id, index)?;
-        // An append or a truncation leaves the bytes before it as they are, so the object has those.
-        let cut = |mark: Mark| Mark { valid: mark.valid.min(block.block.length), ..mark };
-        let value = match block.mark.or(mark).map(cut) {
-            mark if (mark, tier) == (block.mark, block.tier)
-                && sharing.is_empty()
-                && block.sharing.is_empty() =>
-            {
-                keys::encode(block)?
-            }
-            mark => {
-                let mut block = FileBlock { mark, tier, sharing, ..block.clone() };
-                self.follow_copy(&mut block)?;
-                keys::encode(&block)?
-            }
-        };
-        self.overlay.set_raw(&keys::block(id, index), Some(value))
+        let (before, mut next) = (self.block(id, index)?, block.clone());
+        self.keep_line(&before, &mut next)?;
+        (next.tier, next.sharing) = (before.tier, before.sharing);
+        if !next.sharing.is_empty() {
+            self.follow_copy(&mut next)?;
+        }
+        self.overlay.set_raw(&keys::block(id, index), Some(keys::encode(&next)?))
     }
 
     pub(crate) fn last_block(&mut self, inode: &Inode) -> Result<Option<FileBlock>, RowsError> {
@@ -447,6 +436,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         } else {
             check_length(stored, next.length, file.body.block_size)?;
             self.replace_last(&file, &FileBlock::written(next, pipeline.to_vec()))?;
+            if let Some(before) = &file.last {
+                self.adopt_replicas(before, next.generation_stamp)?;
+            }
             return Ok(Reply::Done);
         };
         fail(ErrorKind::Io, message)
@@ -497,8 +489,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         id: u64,
         index: u32,
         block: FileBlock,
-    ) -> Result<(), RowsError> {
-        self.set_block(id, index, &FileBlock { pipeline: Some(Vec::new()), ..block })
+    ) -> Result<(), Failure> {
+        self.prepare_line_for_append(&block)?;
+        Ok(self.set_block(id, index, &FileBlock { pipeline: Some(Vec::new()), ..block })?)
     }
 
     /// Counts the blocks that contain the first `length` bytes of a file. Also returns how many

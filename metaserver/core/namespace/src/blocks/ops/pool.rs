@@ -129,7 +129,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// Gives out a generation stamp, like [`Self::next_block`].
-    pub(super) fn next_generation_stamp(&mut self) -> Result<u64, Failure> {
+    pub(crate) fn next_generation_stamp(&mut self) -> Result<u64, Failure> {
         let pool = self.block_pool()?;
         let last_generation_stamp = pool.last_generation_stamp.saturating_add(1);
         self.set_block_pool(&BlockPool { last_generation_stamp, ..pool })?;

@@ -107,7 +107,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(Reply::Done);
         }
         let BlockOwner { file: id, index } = self.block_owner(block.id)?;
-        let stored = self.block(id, index)?;
+        let mut stored = self.block(id, index)?;
         let (file, is_kept) = self.recovered_file(id, block)?;
         // Snapshots keep their length, so a cut for them alone must leave all their bytes.
         let has_unstored_end = index + 1 == file.inode.block_count()
@@ -124,6 +124,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 return fail(ErrorKind::Io, message);
             }
         }
+        self.inherit_pieces(&mut stored)?;
         // During a truncation, the file counts more bytes than its blocks have.
         let length = self.length_of_blocks(&file.inode)?.saturating_sub(block.length);
         let above = ids(&file.ancestors);
@@ -173,8 +174,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let message = format!("{block} cannot have {} bytes after its recovery", block.length);
             return fail(ErrorKind::Io, message);
         }
-        // The replicas may have lost bytes that the object has.
-        let least = stored.backed_up_part().map_or(0, |part| part.block.length);
+        // The replicas may have lost bytes that the store has.
+        let least = stored.stored_length();
         let block = Block { length: block.length.max(least), ..block };
         if recovery.truncates {
             self.set_block(id, index, &FileBlock::committed(block))?;
@@ -189,6 +190,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.replace_last(&file, &FileBlock::committed(block))?;
         } else {
             self.drop_last_block(&file, stored.block, file.length_with(0))?;
+        }
+        if block.length > 0 {
+            self.adopt_replicas(&stored, block.generation_stamp)?;
         }
         if let Some(open) = file.body.lease.filter(|_| stored.is_being_written()) {
             self.close_file(&open.holder, id)?;

@@ -156,6 +156,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.edit_shares(copy, |shares| shares.copy_of = Some(block.block))?;
         }
         if block.recovery.is_none() {
+            self.inherit_pieces(block)?;
             self.end_copy(block.copy_of())?;
             block.sharing.edit(|shares| shares.copy_of = None);
         }

@@ -1,0 +1,93 @@
+//! Tracks the open blocks that end where their objects end.
+//!
+//! That holds if their DataNodes are gone, and for all that were open at a restored complete time.
+//! The latter have lost nothing of that time, so the leader closes their files by itself.
+
+use std::collections::BTreeMap;
+
+use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::command::BlockOp;
+
+use super::Context;
+use crate::block_set::BlockSet;
+use crate::job_board::JobBoard;
+use crate::manager::round::Round;
+use crate::rules::{Condition, Holder, objects};
+
+#[derive(Debug, Default)]
+pub(in crate::manager) struct Ends {
+    pub(super) blocks: BlockSet,
+    /// Those of them that DataNodes must not recover now.
+    held: BlockSet,
+    /// Those of a complete time of which the store has all flushed bytes.
+    whole: BlockSet,
+    to_close: BTreeMap<u64, Block>,
+}
+
+impl Context {
+    /// Whether a block belongs to the [`Ends`].
+    pub(super) fn is_end(&self, block: &FileBlock, holders: &[Holder]) -> bool {
+        if !self.has_pieces || !block.is_open() {
+            return false;
+        }
+        let has = |own: &Holder| {
+            own.standing.is_live && own.condition(&block.block) != Condition::Outdated
+        };
+        let may_lack_mark = self.is_inherited(block)
+            || (block.recovery.is_some() && block.stored_length() < block.extent());
+        block.ends_at_flushed(self.flushed_through)
+            || (block.is_growing() && may_lack_mark && !holders.iter().any(has))
+    }
+
+    /// How many bytes such a block may get. Those that its writer has recorded are no later ones.
+    pub(super) fn limit_of_end(&self, block: &FileBlock) -> u64 {
+        let is_exact = block.ends_at_flushed(self.flushed_through) || !block.is_growing();
+        if is_exact { block.extent().max(block.block.length) } else { u64::MAX }
+    }
+
+    fn is_inherited(&self, block: &FileBlock) -> bool {
+        block.line_stamp() <= self.eras.inherited_stamp()
+    }
+}
+
+impl Ends {
+    pub fn holds(&self, id: u64) -> bool {
+        self.held.contains(id)
+    }
+
+    pub fn is_whole(&self, id: u64) -> bool {
+        self.whole.contains(id)
+    }
+
+    pub(super) fn remove(&mut self, id: u64) {
+        if self.blocks.remove(id) {
+            self.held.remove(id);
+            self.whole.remove(id);
+        }
+    }
+
+    /// `is_probed`: a worker has read its objects, and the row has the result if it can.
+    pub(super) fn insert(
+        &mut self,
+        (context, round): (&Context, &Round),
+        board: &JobBoard,
+        block: &FileBlock,
+        is_probed: bool,
+    ) {
+        let id = block.block.id;
+        let is_whole = is_probed
+            && block.ends_at_flushed(context.flushed_through)
+            && objects::stored_length(block, Some(board)) >= block.extent();
+        self.blocks.insert(id);
+        self.whole.set(id, is_whole);
+        // A recovery would add later bytes, or drop a block whose objects are not marked yet.
+        self.held.set(id, is_whole || (!is_probed && context.is_inherited(block)));
+        if is_whole && round.may_command && !context.is_restored {
+            self.to_close.insert(id, block.block);
+        }
+    }
+
+    pub(super) fn take_proposals(&mut self) -> Vec<BlockOp> {
+        std::mem::take(&mut self.to_close).into_values().map(BlockOp::GiveUp).collect()
+    }
+}

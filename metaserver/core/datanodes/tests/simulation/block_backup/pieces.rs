@@ -1,0 +1,218 @@
+//! Scenarios of one cluster with appends, open blocks, and restores that are older than the marks.
+
+use bytes::Bytes;
+use metafs_datanodes::ReplicaState;
+use metafs_namespace::block_backup::{BlockBackupOp, Coverage, Prefix};
+use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::command::{BlockOp, RestoreAction, RestoreStep};
+use metafs_namespace::storage_policy::StoragePolicy;
+use metafs_namespace::{Format, Mutation, Op, View};
+
+use super::marks::with_block;
+use super::store::Store;
+use super::{enable, status, wipe};
+use crate::clients::path;
+use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::restores::restore;
+
+fn row(cluster: &Cluster, id: u64) -> FileBlock {
+    cluster.stored(id).unwrap().block
+}
+
+fn ranges(cluster: &Cluster, id: u64) -> Vec<(u64, u64)> {
+    row(cluster, id).pieces().unwrap().pieces.iter().map(|own| (own.start, own.end)).collect()
+}
+
+fn saved(cluster: &Cluster, store: &Store, id: u64) -> Bytes {
+    store.saved(&cluster.view().eras().unwrap(), &row(cluster, id))
+}
+
+fn coverage(cluster: &Cluster, wanted: Prefix) -> Coverage {
+    row(cluster, wanted.block).coverage(wanted, &cluster.view().eras().unwrap())
+}
+
+/// Flushes 100 more bytes of an open block to the first DataNode, and records that.
+fn flush(cluster: &mut Cluster, id: u64) -> Prefix {
+    let before = row(cluster, id);
+    let flushed = Prefix { length: before.extent() + 100, ..before.prefix() };
+    cluster.send(
+        Block { length: flushed.length, ..before.block },
+        &[0],
+        ReplicaState::BeingWritten,
+    );
+    cluster.manage(BlockOp::Backup(BlockBackupOp::RecordFlushed(vec![flushed])));
+    flushed
+}
+
+fn truncate(cluster: &mut Cluster, id: u64, length: u64) {
+    cluster.mutate(Mutation::Truncate { path: path(id), length }).unwrap();
+    cluster.run(6);
+}
+
+#[test]
+fn appends_store_only_their_bytes_from_the_raise_on_also_after_a_truncation_and_a_failover() {
+    let (mut cluster, mut store) = (Cluster::with_format(1, Format::V5), Store::default());
+    let id = cluster.write(1, &[0], false);
+    enable(&mut cluster);
+    let mut append = |cluster: &mut Cluster| {
+        store.run(cluster, 5);
+        cluster.append(id, false);
+        store.run(cluster, 5);
+        assert_eq!(saved(cluster, &store, id), cluster.written[&id]);
+    };
+    append(&mut cluster);
+    assert_eq!(row(&cluster, id).line, None);
+    cluster.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
+    append(&mut cluster);
+    truncate(&mut cluster, id, 250);
+    append(&mut cluster);
+    cluster.elect(1);
+    append(&mut cluster);
+    assert_eq!(ranges(&cluster, id), [(0, 200), (200, 300), (250, 350), (350, 450)]);
+}
+
+#[test]
+fn an_open_block_is_uploaded_as_it_is_flushed_and_a_late_length_misses_the_next_line() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.begin(1, &[0]);
+    for _ in 0..2 {
+        cluster.update_pipeline(id, &[0]);
+        let flushed = flush(&mut cluster, id);
+        cluster.run(1);
+        assert_eq!(
+            (coverage(&cluster, flushed), status(&cluster).waiting_blocks),
+            (Coverage::Waiting, 0)
+        );
+        store.run(&mut cluster, 10);
+        assert_eq!(coverage(&cluster, flushed), Coverage::Stored);
+    }
+    assert_eq!(
+        (ranges(&cluster, id), row(&cluster, id).block.length),
+        (vec![(0, 100), (100, 200)], 0)
+    );
+    let late = Prefix { length: 300, ..row(&cluster, id).prefix() };
+    cluster.mutate(Mutation::RecoverLease { path: path(id), holder: "other".into() }).unwrap();
+    store.run(&mut cluster, 10);
+    assert_eq!(
+        (saved(&cluster, &store, id), store.objects.len()),
+        (cluster.written[&id].clone(), 3)
+    );
+    cluster.mutate(Mutation::Append { path: path(id), holder: "c".into(), create: None }).unwrap();
+    cluster.manage(BlockOp::Backup(BlockBackupOp::RecordFlushed(vec![late])));
+    assert_eq!((row(&cluster, id).extent(), coverage(&cluster, late)), (200, Coverage::Never));
+}
+
+#[test]
+fn a_restored_open_block_has_all_stored_bytes_or_exactly_those_of_a_complete_time() {
+    for (is_complete, keeps_disks, length) in
+        [(false, false, 300), (true, false, 200), (true, true, 200)]
+    {
+        let (mut cluster, mut store, _) = with_block();
+        let id = cluster.begin(1, &[0]);
+        flush(&mut cluster, id);
+        store.run(&mut cluster, 5);
+        flush(&mut cluster, id);
+        let rows = cluster.rows.clone();
+        flush(&mut cluster, id);
+        store.run(&mut cluster, 5);
+        if !keeps_disks {
+            wipe(&mut cluster);
+        }
+        restore(&mut cluster, &rows);
+        let actions = [
+            RestoreAction::Begin { afresh: false },
+            RestoreAction::EndAtFlushed,
+            RestoreAction::Complete(View::new(&rows).unwrap().backup_totals(0).unwrap()),
+        ];
+        for (number, action) in (3..).zip(actions).filter(|_| is_complete) {
+            cluster
+                .apply(Op::Restore(RestoreStep { number, cursor: Bytes::new(), action }))
+                .unwrap();
+        }
+        store.run(&mut cluster, 20);
+        assert_eq!(cluster.known().stored_length(&row(&cluster, id)), length);
+        let lost = cluster.known().restored_blocks().unwrap().files_with_lost_blocks;
+        assert_eq!(lost, u64::from(!is_complete));
+        enable(&mut cluster);
+        store.run(&mut cluster, 10);
+        assert_eq!(row(&cluster, id).is_finished(), is_complete);
+        if !is_complete {
+            cluster.manage(BlockOp::GiveUp(row(&cluster, id).block));
+        }
+        store.run(&mut cluster, 60);
+        let content = cluster.written[&id].slice(..length as usize);
+        assert_eq!(cluster.datanodes[0].read(row(&cluster, id).block), Some(content));
+    }
+}
+
+#[test]
+fn the_copy_of_a_truncation_uses_the_objects_of_its_source_but_is_not_evicted_for_them() {
+    let (mut cluster, mut store, source) = with_block();
+    cluster.take_snapshot();
+    cluster.truncate(source);
+    let copy = row(&cluster, source).copied_to().unwrap();
+    cluster.run(10);
+    let cold = FileBlock { tier: StoragePolicy::Cold, ..row(&cluster, copy) };
+    assert_eq!((cold.tiered_replicas(), status(&cluster).waiting_blocks), (None, 1));
+    let rows = cluster.rows.clone();
+    wipe(&mut cluster);
+    restore(&mut cluster, &rows);
+    enable(&mut cluster);
+    store.run(&mut cluster, 40);
+    let content = cluster.written[&source].slice(..99);
+    assert_eq!(cluster.datanodes[0].read(cold.block), Some(content));
+    assert_eq!(coverage(&cluster, cold.prefix()), Coverage::Stored);
+}
+
+#[test]
+fn a_block_that_has_lost_its_last_piece_keeps_the_others() {
+    let (mut cluster, mut store, id) = with_block();
+    cluster.append(id, false);
+    store.run(&mut cluster, 5);
+    store.objects.retain(|name, _| name.piece.start == 0);
+    wipe(&mut cluster);
+    store.run(&mut cluster, DEAD_AFTER + 20);
+    assert_eq!((cluster.status().missing, cluster.known().partly_stored(9)), (1, vec![id]));
+    assert!(cluster.known().is_read_from_store(&row(&cluster, id), cluster.now));
+    cluster.manage(BlockOp::GiveUp(row(&cluster, id).block));
+    store.run(&mut cluster, 10);
+    let content = cluster.written[&id].slice(..100);
+    assert_eq!(cluster.datanodes[0].read(row(&cluster, id).block), Some(content));
+}
+
+#[test]
+fn an_append_after_a_reset_or_a_restore_never_gets_the_pieces_of_a_forgotten_one() {
+    for is_restored in [false, true] {
+        let (mut cluster, mut store, id) = with_block();
+        let rows = cluster.rows.clone();
+        cluster.append(id, false);
+        store.run(&mut cluster, 5);
+        wipe(&mut cluster);
+        match is_restored {
+            true => restore(&mut cluster, &rows),
+            false => cluster.reset(rows),
+        }
+        enable(&mut cluster);
+        store.run(&mut cluster, 30);
+        cluster.append(id, false);
+        assert_eq!((row(&cluster, id).block.length, saved(&cluster, &store, id).len()), (200, 100));
+    }
+}
+
+#[test]
+fn a_replica_that_was_cut_back_extends_no_mark() {
+    let (mut cluster, mut store, id) = with_block();
+    cluster.append(id, false);
+    let rows = cluster.rows.clone();
+    cluster.run(2);
+    truncate(&mut cluster, id, 50);
+    for _ in 0..2 {
+        cluster.append(id, false);
+        cluster.run(2);
+    }
+    cluster.reset(rows);
+    cluster.run(15);
+    cluster.force_exit();
+    store.run(&mut cluster, 60);
+    assert_eq!(saved(&cluster, &store, id), cluster.written[&id].slice(..200));
+}

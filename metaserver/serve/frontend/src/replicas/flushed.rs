@@ -1,0 +1,110 @@
+//! Asks DataNodes how much of the open blocks their writers have flushed, for the block backup.
+//!
+//! A DataNode makes bytes visible before it acknowledges them. So each DataNode of the recorded
+//! pipeline has all that was flushed before the row was read, also while the pipeline is replaced.
+
+use std::io;
+use std::time::Duration;
+
+use futures::stream::FuturesUnordered;
+use futures::{StreamExt as _, stream};
+use metafs_datanodes::Datanodes;
+use metafs_namespace::FsError;
+use metafs_namespace::block_backup::Prefix;
+use metafs_namespace::blocks::FileBlock;
+use tokio::time::{Instant, timeout_at};
+
+use super::access::BlockAccess;
+use super::client::MAX_ASKED;
+use crate::Backend;
+
+/// Blocks that are measured at a time.
+const CONCURRENCY: usize = 32;
+/// After the first length, the other DataNodes of a block get this time.
+const GRACE: Duration = Duration::from_millis(30);
+
+/// Returns for each of the open `blocks` at least what was flushed before its row was read.
+/// `None`: no DataNode has told that within the `time_limit`, which is for all blocks together.
+///
+/// # Errors
+/// If this server cannot read its namespace, or has no block keys.
+pub async fn measure(
+    backend: &dyn Backend,
+    blocks: &[FileBlock],
+    time_limit: Duration,
+) -> Result<Vec<Option<Prefix>>, FsError> {
+    let pool = backend.applied(|view| Ok(view.block_pool()?))?.unwrap_or_default().pool_id;
+    let (access, deadline) = (BlockAccess::of(backend)?, Instant::now() + time_limit);
+    let asker = &Asker { datanodes: backend.datanodes(), access, pool, deadline };
+    let ask = |index: usize| async move { (index, asker.ask(&blocks[index]).await) };
+    let mut answers = stream::iter(0..blocks.len()).map(ask).buffer_unordered(CONCURRENCY);
+    let mut all = vec![None; blocks.len()];
+    while let Some((index, length)) = answers.next().await {
+        all[index] = length.map(|length| Prefix { length, ..blocks[index].prefix() });
+    }
+    Ok(all)
+}
+
+struct Asker<'a> {
+    datanodes: &'a Datanodes,
+    access: BlockAccess,
+    pool: String,
+    deadline: Instant,
+}
+
+impl Asker<'_> {
+    async fn ask(&self, block: &FileBlock) -> Option<u64> {
+        let now = Instant::now();
+        let mut locations = crate::locate(self.datanodes, block, now.into_std());
+        locations.retain(|own| own.datanode.is_live && now < self.deadline);
+        locations.sort_by_key(|own| own.datanode.silent_ms);
+        let mut questions = FuturesUnordered::new();
+        for location in locations.iter().take(MAX_ASKED) {
+            questions.push(self.access.ask_length("metafs", &self.pool, block.block, location));
+        }
+        let (mut lengths, mut without_replica, mut deadline) = (Vec::new(), 0, self.deadline);
+        while let Ok(Some(answer)) = timeout_at(deadline, questions.next()).await {
+            match answer {
+                Ok(length) => {
+                    lengths.push(length);
+                    deadline = deadline.min(Instant::now() + GRACE);
+                }
+                Err(error) if error.kind() == io::ErrorKind::NotFound => without_replica += 1,
+                Err(error) => tracing::debug!(block = %block.block, %error, "no visible length"),
+            }
+        }
+        decide(block, &lengths, without_replica)
+    }
+}
+
+/// Combines the `lengths` that DataNodes have told. So many others have no replica.
+fn decide(block: &FileBlock, lengths: &[u64], without_replica: usize) -> Option<u64> {
+    let targets = block.pipeline.as_ref().map_or(0, Vec::len);
+    // HBase writes to each DataNode itself, so one may be ahead, and a recovery takes the shortest
+    // replica. Without a recorded pipeline, the writer may have left a replica out.
+    let told = if targets > 0 { lengths.iter().min() } else { lengths.iter().max() };
+    let is_new = block.extent().max(block.block.length) == 0
+        && without_replica >= targets.clamp(1, MAX_ASKED);
+    told.map(|length| block.extent().max(*length)).or(is_new.then_some(0))
+}
+
+#[cfg(test)]
+mod tests {
+    use metafs_namespace::blocks::{Block, Target};
+
+    use super::*;
+
+    #[test]
+    fn a_block_is_empty_only_if_it_is_new_and_its_whole_pipeline_says_so() {
+        let open = |length, targets| {
+            let target = Target { datanode: "d".into(), storage: "s".into() };
+            FileBlock::written(Block { length, ..Block::default() }, vec![target; targets])
+        };
+        assert_eq!(decide(&open(0, 3), &[], 3), Some(0));
+        assert_eq!(decide(&open(0, 3), &[], 2), None);
+        assert_eq!(decide(&open(5, 3), &[], 3), None);
+        assert_eq!(decide(&open(0, 0), &[], 0), None);
+        assert_eq!(decide(&open(0, 3), &[9, 7], 1), Some(7));
+        assert_eq!(decide(&open(5, 0), &[9, 5], 0), Some(9));
+    }
+}
