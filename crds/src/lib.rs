@@ -31,7 +31,7 @@ pub use status::{
     MetadataClusterStatus, ProblemStatus, RecoveryState, RecoveryStatus, RestoredStatus,
     SurvivorStatus, SurvivorsStatus, TablestoreStatus, TieredTree, UndeleteStatus, condition,
 };
-pub use status::{BalancerState, BalancerStatus, HdfsMoveStatus, PoolStatus};
+pub use status::{BalancerState, BalancerStatus, CompleteStatus, HdfsMoveStatus, PoolStatus};
 
 /// API group of all resources, and prefix of the project's own labels and annotations.
 pub const GROUP: &str = "metafs.dev";

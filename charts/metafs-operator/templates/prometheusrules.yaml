@@ -161,6 +161,15 @@ spec:
             summary: The block backup is behind
             description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: a block has waited {{ $value | humanizeDuration }} for its upload. It would be lost with its DataNodes." | quote }}
             runbook_url: {{ printf "%s/block-backup.md" $runbooks | quote }}
+        - alert: MetafsCompleteTimeBehind
+          expr: ({{ include "metafs-operator.ofLeader" (list $ `metafs_block_backup_complete_age_seconds and ignoring (reason) metafs_health_problems{reason="CompleteTimeBehind"} > 0` "2m") }}) >= 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: There is no recent time as of which all files can be restored
+            description: {{ "{{ or $labels.pod $labels.metafs_cluster }} in {{ $labels.namespace }}: the backup has had no new complete time for {{ $value | humanizeDuration }}, or has withdrawn it. The status names the files." | quote }}
+            runbook_url: {{ printf "%s/block-backup.md" $runbooks | quote }}
         # Only the leader has these metrics. The range bridges a failover, which would restart the hour.
         - alert: MetafsBackupNotVerified
           expr: >-

@@ -163,8 +163,9 @@ pub struct BackupTimes {
     pub verify_interval_hours: Option<f64>,
 
     /// Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59
-    /// +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once,
-    /// so the field can stay. Default: the latest state.
+    /// +01:00" or "2h ago". The word "complete" means the latest time as of which all files can be
+    /// restored. The cluster is read-only until the mode changes. The time applies once, so the
+    /// field can stay. Default: the latest state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 100))]
     pub target_time: Option<String>,

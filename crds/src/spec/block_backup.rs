@@ -1,7 +1,7 @@
 //! `spec.backup.blocks` and `spec.tablestore.blocks`.
 
 use k8s_openapi::api::core::v1::ResourceRequirements;
-use metafs_namespace::settings::MIN_BANDWIDTH;
+use metafs_namespace::settings::{MAX_OPEN_FILES_INTERVAL, MIN_BANDWIDTH};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +35,13 @@ pub struct BlockBackup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = MIN_BANDWIDTH))]
     pub max_bytes_per_second: Option<u64>,
+
+    /// Seconds between two backups of the flushed bytes of open files; 0 switches them off. Each
+    /// costs a request for every open file that has grown. Default: the last value that was set,
+    /// also before a restore; or else 60, but 0 if the block backup began below format version 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = MAX_OPEN_FILES_INTERVAL))]
+    pub open_files_interval_seconds: Option<u32>,
 
     /// Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no
     /// replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand

@@ -16,6 +16,10 @@ pub struct BlockBackupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,
 
+    /// The latest time as of which all files can be restored. It needs format version 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub complete: Option<CompleteStatus>,
+
     /// Number of finished blocks that wait for their upload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting_blocks: Option<i64>,
@@ -28,7 +32,7 @@ pub struct BlockBackupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag_seconds: Option<i64>,
 
-    /// Number of files that are open for writing. A block that is being written is not backed up.
+    /// Number of files that are open for writing. Their newest bytes may not be backed up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub open_files: Option<i64>,
 
@@ -100,6 +104,47 @@ pub struct BlockBackupStatus {
     /// are pending. Drained: the backup contains the whole namespace and every byte of its files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain: Option<String>,
+}
+
+/// The complete time of the backup.
+#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct CompleteStatus {
+    /// Says as of when all files can be restored, or why there is no such time.
+    pub message: String,
+
+    /// The complete time, as targetTime accepts it. Absent if there is none, or it is withdrawn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<Time>,
+
+    /// Age in seconds of the complete time when the status was written. Absent without a leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub age_seconds: Option<i64>,
+
+    /// Seconds between two backups of the open files; 0: only closed files are backed up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub open_files_interval_seconds: Option<i64>,
+
+    /// What the next complete time waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<String>,
+
+    /// Up to 20 of the files for which the next complete time waits.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waiting_files: Vec<String>,
+
+    /// Number of all files for which the next complete time waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting_file_count: Option<i64>,
+
+    /// Number of blocks of removed files that are held for the complete time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_blocks: Option<i64>,
+
+    /// Size in bytes of the blocks that are held for the complete time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held_bytes: Option<i64>,
 }
 
 /// A file or directory with the storage policy WARM or COLD.

@@ -22,7 +22,7 @@ pub use backup::{
     BackfillStatus, BackupOwner, BackupStatus, BackupSummary, RecoveryState, RecoveryStatus,
     RestoredStatus, TablestoreStatus,
 };
-pub use block_backup::{BlockBackupStatus, TieredTree};
+pub use block_backup::{BlockBackupStatus, CompleteStatus, TieredTree};
 pub use columns::Columns;
 pub use datanodes::{
     BalancerState, BalancerStatus, DataNodeStatus, DataNodesStatus, MAX_LISTED_DATANODES,

@@ -307,7 +307,11 @@ async fn compare(cluster: &Cluster, namespace: &Value, answers: &Answers) -> any
 async fn compare_volume(cluster: &Cluster, sample: &Sample) -> anyhow::Result<()> {
     let (server, summary) = (cluster.server(0), sample.summary()?);
     compare(cluster, &summary.namespace, &sample.answers()?).await?;
-    ensure_kept("settings", &summary.settings, &json!(server.admin().settings().await?))?;
+    ensure_kept(
+        "settings",
+        &summary.settings,
+        &json!(server.admin().settings_with_notes().await?),
+    )?;
     if let Some(settings) = &summary.datanode_settings {
         ensure_kept("DataNodes", settings, &json!(server.admin().datanodes().await?.settings))?;
     }

@@ -36,6 +36,9 @@ fn overview(resource: &Value) -> String {
         let is_new = shown.insert(text(&found["message"]));
         output += &if is_new { describe(found) } else { heading(found) };
     }
+    if let Some(sentence) = resource["status"]["backup"]["blocks"]["complete"]["message"].as_str() {
+        output += &format!("Backup: {sentence}\n");
+    }
     let health = &resource["status"]["health"];
     output += &format!("Health: {}\n", health["summary"].as_str().unwrap_or("not reported"));
     for problem in items(&health["problems"]) {

@@ -51,6 +51,7 @@ pub fn settings(
         azure: blocks.azure.map(|store| stores::azure(store, identity)),
         directory: None,
         max_bytes_per_second: blocks.max_bytes_per_second,
+        open_files_interval_seconds: blocks.open_files_interval_seconds,
         tiering: blocks.tiering.unwrap_or(false),
         eviction_delay_seconds: blocks.eviction_delay_seconds,
         retention_hours: hours(&format!("{form}.blocks.retentionHours"), blocks.retention_hours)?,
@@ -107,7 +108,7 @@ pub(crate) mod tests {
     fn the_servers_get_tiering_and_retention_from_both_sections() {
         let mut declared = json!({
             "enabled": true, "tiering": true, "evictionDelaySeconds": 7, "retentionHours": 0,
-            "leaveStore": "s3://c/demo/blocks",
+            "leaveStore": "s3://c/demo/blocks", "openFilesIntervalSeconds": 9,
         });
         let expected: BlockBackupSettings = serde_json::from_value(declared.clone()).unwrap();
         declared["s3"] = json!({ "bucket": "c" });

@@ -165,6 +165,8 @@ struct BlocksTriggerState {
     enabled: bool,
     delay: Option<BlockDelay>,
     is_damaged: bool,
+    /// Whether there is a complete time, and whether it is behind.
+    complete: Option<(bool, bool)>,
     reads_store: bool,
     tiering: bool,
     verified_ms: Option<i64>,
@@ -239,6 +241,10 @@ impl TriggerState {
                 enabled: blocks.enabled,
                 delay: BlockDelay::of(blocks),
                 is_damaged: blocks.damaged_blocks > 0,
+                complete: blocks
+                    .complete
+                    .as_ref()
+                    .map(|own| (own.restorable().is_some(), own.is_behind())),
                 reads_store: blocks.only_in_store > 0,
                 tiering: blocks.tiering,
                 verified_ms: blocks.verified_ms,

@@ -62,8 +62,10 @@ await test("the backup is not up to date while blocks wait for their upload", as
   const overview = await (await page.request.get(`${BASE}ui/api/overview`)).json();
   const waiting = { enabled: true, synced: false, counting: false, drain: "Draining" };
   Object.assign(overview.backup.blocks, waiting, { waitingBlocks: 2, waitingBytes: 3 << 20 });
+  overview.backup.blocks.complete = { latest: { timeMs: 0, openFiles: true }, ageMs: 7000 };
   await page.route(/api\/overview/, (route) => route.fulfill({ json: overview }));
   try {
+    await sees(/^all files can be restored as of .* \(7 s ago\)/, card("Backup"));
     for (const text of ["Contents are behind", /^2 blocks, 3\S* MiB/, "Clients cannot write"]) {
       await sees(text, card("Backup"));
     }

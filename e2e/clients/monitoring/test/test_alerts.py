@@ -27,6 +27,7 @@ HEALTHY = {
     "upload_synced": 1,
     "block_backup_enabled": 1,
     "block_backup_lag_seconds": 600,
+    "block_backup_complete_age_seconds": 600,
     'health_problems{reason="BlocksNotSynced"}': 1,
     # The clock of promtool starts at 0.
     "backup_verified_timestamp_seconds": "-172800+60",
@@ -70,6 +71,7 @@ REASONS = {
     "StoredBlocksUnreadable": 1,
     "BlockTransferFailing": 10,
     "BlocksBorrowed": 60,
+    "CompleteTimeBehind": 10,
     "Draining": 30,
     "SnapshotScheduleFailing": 15,
     "FollowingStopped": 15,

@@ -316,6 +316,11 @@ pub async fn recovery(
             "Namespace: {} directories, {} files, {} bytes",
             namespace.directories, namespace.files, namespace.bytes
         );
+        if is_read_only && output == Output::Table {
+            out.push_str(
+                &crate::restore::offer(cluster, &status, &recovery).await.unwrap_or_default(),
+            );
+        }
     }
     output.show(&recovery, out)
 }

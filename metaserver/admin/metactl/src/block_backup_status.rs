@@ -2,7 +2,7 @@
 
 use indicatif::HumanBytes;
 use metafs_types::verdict::Facts;
-use metafs_types::{BlockBackupStatus, ProblemReport};
+use metafs_types::{BlockBackupStatus, CompleteStatus, ProblemReport};
 
 use crate::backup_status::format_time;
 use crate::render::counted;
@@ -22,6 +22,15 @@ pub fn summary(facts: &Facts<'_>) -> Option<String> {
     (has_datanodes || blocks.enabled).then(|| state(&blocks, is_read_only))
 }
 
+/// One line that says as of when all files can be restored, if the leader records that.
+pub fn complete(facts: &Facts<'_>) -> Option<String> {
+    Some(facts.leader()?.backup.as_ref()?.blocks.as_ref()?.complete.as_ref()?.sentence())
+}
+
+fn includes_open_files(blocks: &BlockBackupStatus) -> bool {
+    blocks.complete.as_ref().is_some_and(|complete| complete.interval_seconds.is_some())
+}
+
 fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
     let state = match &blocks.problem {
         _ if is_read_only => "not backed up by this cluster while it is read-only".to_owned(),
@@ -32,6 +41,16 @@ fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
         _ if blocks.damaged_blocks > 0 => "the block backup is damaged".to_owned(),
         Some(problem) => format!("failing for {} s ({:?})", problem.seconds, problem.kind),
         None if blocks.counting => "not checked yet".to_owned(),
+        None if blocks.complete.as_ref().is_some_and(CompleteStatus::is_behind) => {
+            "behind".to_owned()
+        }
+        None if blocks.synced && blocks.open_files > 0 => {
+            let part = if includes_open_files(blocks) { "newest bytes" } else { "last block" };
+            format!(
+                "backed up, except for the {part} of {}",
+                counted(blocks.open_files, "open file")
+            )
+        }
         None if blocks.synced => "backed up".to_owned(),
         None => "behind".to_owned(),
     };
@@ -64,7 +83,8 @@ pub fn describe(problem: &ProblemReport) -> String {
 pub fn detail(facts: &Facts<'_>) -> String {
     let blocks = facts.best().and_then(|best| best.backup.as_ref()?.blocks.as_ref());
     let summary = summary(facts).map(|summary| format!("Contents: {summary}\n"));
-    summary.into_iter().chain(blocks.map(figures)).collect()
+    let complete = complete(facts).map(|sentence| format!("Complete: {sentence}\n"));
+    summary.into_iter().chain(complete).chain(blocks.map(figures)).collect()
 }
 
 /// Users choose the paths, so each is quoted.
@@ -94,8 +114,17 @@ fn figures(blocks: &BlockBackupStatus) -> String {
         true => Some("on".to_owned()),
         false => trees(blocks).map(|_| "off, so WARM and COLD have no effect".to_owned()),
     };
+    let complete = blocks.complete.clone().unwrap_or_default();
+    let open_files = match complete.interval_seconds {
+        Some(seconds) => format!("Open files, which are backed up every {seconds} s"),
+        None => "Open files, whose last block is not backed up".to_owned(),
+    };
+    let held =
+        (complete.held_blocks > 0).then(|| amount(complete.held_blocks, complete.held_bytes));
     let lines = [
-        ("Open files, whose last block is not backed up", if_on(blocks.open_files.to_string())),
+        ("The next complete time waits for", complete.awaited()),
+        ("Held for the complete time", held),
+        (open_files.as_str(), if_on(blocks.open_files.to_string())),
         ("Uploaded in this term", if_on(amount(blocks.uploaded_blocks, blocks.uploaded_bytes))),
         ("Blocks whose object is in another backup or store", if_any(blocks.borrowed_blocks)),
         ("Blocks whose object is missing or changed", if_any(blocks.damaged_blocks)),
@@ -160,6 +189,27 @@ pub mod tests {
         }
         let follower = Status { role: Role::Standby, ..older };
         assert_eq!(with_datanodes(&follower), "Contents: not reported without a leader\n");
+    }
+
+    #[test]
+    fn synced_contents_say_what_open_files_lack() {
+        let shown = |complete: Value| {
+            let blocks =
+                json!({"enabled": true, "synced": true, "openFiles": 1, "complete": complete});
+            detail(&Facts::new([&leader(blocks)]))
+        };
+        let older = "Contents: backed up, except for the last block of 1 open file\nOpen files";
+        assert!(shown(Value::Null).starts_with(older));
+        let text = shown(json!({
+            "latest": {"timeMs": 0, "openFiles": true}, "ageMs": 3000, "intervalSeconds": 60,
+            "waitingFiles": ["/wal"], "waitingFileCount": 1, "heldBlocks": 2, "heldBytes": 3 << 20,
+        }));
+        let expected = "Contents: backed up, except for the newest bytes of 1 open file\n\
+                        Complete: all files can be restored as of 1970-01-01T00:00:00Z (3 s ago)\n\
+                        The next complete time waits for: \"/wal\"\n\
+                        Held for the complete time: 2 blocks (3.00 MiB)\n\
+                        Open files, which are backed up every 60 s: 1\n";
+        assert!(text.starts_with(expected), "{text}");
     }
 
     #[test]

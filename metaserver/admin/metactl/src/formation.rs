@@ -184,7 +184,7 @@ pub(crate) async fn settings(
 ) -> anyhow::Result<String> {
     let (before, client) = cluster.wait_for_leader().await?;
     let Some(path) = set else {
-        let current = client.settings().await?;
+        let current = Settings { authenticates: None, ..client.settings_with_notes().await? };
         return output.show(&current, serde_yaml::to_string(&current)?);
     };
     let current = settings_to_change(&before, &client).await?;

@@ -139,6 +139,9 @@ pub fn status(servers: &[ServerReport], facts: &Facts<'_>, problems: &str) -> St
         if let Some(contents) = block_backup_status::summary(facts) {
             let _ = writeln!(out, "Contents     {contents}");
         }
+        if let Some(sentence) = block_backup_status::complete(facts) {
+            let _ = writeln!(out, "Complete     {sentence}");
+        }
         if let Some(trash) = latest.trash.filter(|trash| !trash.emptied) {
             let _ = writeln!(
                 out,

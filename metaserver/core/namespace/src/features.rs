@@ -81,6 +81,10 @@ pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inh
 pub const INHERITED_BLOCKS: Feature =
     Feature { format: Format::V6, name: "An inherited block backup" };
 
+/// [`crate::settings::BlockBackupSettings::open_files_interval_seconds`].
+pub const OPEN_FILES_INTERVAL: Feature =
+    Feature { format: Format::V6, name: "backup.blocks.openFilesIntervalSeconds" };
+
 /// A finished restore can begin again, to load what its backup has gained since.
 pub const RESUMED_RESTORE: Feature = Feature { format: Format::V5, name: "A resumed restore" };
 

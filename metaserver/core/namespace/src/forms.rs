@@ -15,9 +15,9 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BLOCK_BACKUP, BLOCK_FLOOR, DIFFERENCES,
-    GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, PIECES, RESERVED_SPACE, ROLLING_UPGRADE,
-    RUNNING_TIME, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE,
-    UNKNOWN_GROUPS,
+    GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE,
+    ROLLING_UPGRADE, RUNNING_TIME, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS,
+    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -65,7 +65,7 @@ form!(FileStatus {
 form!(Command { 1 => op });
 form!(AclEntry);
 form!(BackupSettings { 1 => s3, 2 => blocks since BLOCK_BACKUP });
-form!(BlockBackupSettings { 1 => s3 });
+form!(BlockBackupSettings { 1 => s3, 2 => open_files_interval_seconds since OPEN_FILES_INTERVAL });
 form!(BlockPlace { 1 => s3 });
 form!(BlockOwner);
 form!(BlockPool { 1 => creation_time since MOVE_IN, 2 => held_through since MOVE_IN });

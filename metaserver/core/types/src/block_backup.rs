@@ -24,7 +24,7 @@ pub struct BlockBackupStatus {
     pub waiting_bytes: u64,
     /// How long the oldest of them has waited, in ms. A new leader counts from its election.
     pub lag_ms: u64,
-    /// Files that are open for writing. The block that a client is writing has no object yet.
+    /// Files that are open for writing. Their newest bytes may have no object yet.
     pub open_files: u64,
     /// Blocks that depend on an object in another backup or a former store.
     pub borrowed_blocks: u64,

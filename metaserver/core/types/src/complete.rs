@@ -2,6 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::{RecoveryStatus, moment};
+
+/// The complete time is behind when it is so much older than two intervals.
+const SLACK_SECONDS: u64 = 30;
+/// So many files are named in a sentence.
+const MAX_NAMED: usize = 5;
+/// Characters of a path in a sentence.
+const MAX_PATH: usize = 300;
+
 /// A moment of which the backup has every file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -22,7 +31,7 @@ pub struct CompleteStatus {
     pub age_ms: u64,
     /// How often open files are backed up. `None`: they are not.
     pub interval_seconds: Option<u32>,
-    /// Why the complete time was withdrawn.
+    /// Why the complete time was withdrawn. Like `waits_for`, it names no file.
     pub withdrawn: Option<String>,
     /// What the next one waits for, in words that can follow "waits for".
     pub waits_for: Option<String>,
@@ -34,4 +43,160 @@ pub struct CompleteStatus {
     pub held_blocks: u64,
     /// Their size.
     pub held_bytes: u64,
+}
+
+impl std::fmt::Display for CompleteTime {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let files = if self.open_files { "files" } else { "closed files" };
+        write!(f, "all {files} can be restored as of {}", moment::show(self.time_ms))
+    }
+}
+
+impl CompleteTime {
+    /// The sentence with its age.
+    pub fn with_age(self, age_ms: u64) -> String {
+        format!("{self} ({} s ago)", age_ms / 1000)
+    }
+}
+
+impl CompleteStatus {
+    /// The time that may be promised.
+    pub fn restorable(&self) -> Option<CompleteTime> {
+        self.latest.filter(|_| self.withdrawn.is_none())
+    }
+
+    /// Whether the complete time is withdrawn or overdue.
+    pub fn is_behind(&self) -> bool {
+        let limit = 2 * u64::from(self.interval_seconds.unwrap_or(0)) + SLACK_SECONDS;
+        self.withdrawn.is_some() || self.age_ms > 1000 * limit
+    }
+
+    /// Says on one line what can be restored, without a capital or a full stop.
+    pub fn sentence(&self) -> String {
+        match (&self.withdrawn, self.latest) {
+            (Some(why), _) => format!("the complete time is withdrawn: {}", one_line(why)),
+            (None, Some(latest)) => latest.with_age(self.age_ms),
+            (None, None) => format!("there has been no complete time for {} s", self.age_ms / 1000),
+        }
+    }
+
+    /// Says on one line what the next complete time waits for.
+    pub fn awaited(&self) -> Option<String> {
+        let cause = self.waits_for.as_deref().map(one_line);
+        match (cause, self.awaited_files()) {
+            (Some(cause), Some(files)) => Some(format!("{cause} ({files})")),
+            (cause, files) => cause.or(files),
+        }
+    }
+
+    /// Users choose the paths, so each is quoted.
+    fn awaited_files(&self) -> Option<String> {
+        let quote = |path: &String| format!("{:?}", String::from_iter(path.chars().take(MAX_PATH)));
+        let named = Vec::from_iter(self.waiting_files.iter().take(MAX_NAMED).map(quote));
+        let others = self.waiting_file_count.saturating_sub(named.len() as u64);
+        match (named.is_empty(), others) {
+            (true, 0) => None,
+            (true, 1) => Some("1 file".to_owned()),
+            (true, _) => Some(format!("{others} files")),
+            (false, 0) => Some(named.join(", ")),
+            (false, _) => Some(format!("{} and {others} more", named.join(", "))),
+        }
+    }
+}
+
+/// A text can repeat what a store has sent.
+fn one_line(text: &str) -> String {
+    text.trim_end_matches('.').replace(char::is_control, " ")
+}
+
+impl RecoveryStatus {
+    /// The complete time, if the restored state is another one whose files may be incomplete.
+    pub fn offered_time(&self) -> Option<CompleteTime> {
+        let complete = self.complete?;
+        let has_lost = self.blocks.map(|own| own.files_with_lost_blocks + own.suspect_files > 0);
+        let is_offered = match self.target_time_ms {
+            // The resource shows the time without its fraction.
+            Some(target) => has_lost? && target / 1000 != complete.time_ms / 1000,
+            // The ends of open files are from different moments.
+            None => {
+                has_lost.unwrap_or(true)
+                    || (complete.open_files && self.blocks.is_some_and(|own| own.open_files > 0))
+            }
+        };
+        is_offered.then_some(complete)
+    }
+
+    /// Offers [`Self::offered_time`] in whole sentences. It applies until the cluster is writable.
+    pub fn offer(&self) -> Option<String> {
+        let complete = self.offered_time()?;
+        let state = match self.blocks {
+            None => "The files are not checked yet",
+            Some(blocks) if blocks.files_with_lost_blocks > 0 => "This state has incomplete files",
+            Some(_) => "Files that were open or have changed may be incomplete",
+        };
+        Some(format!(
+            "{state}, but {complete} instead. For that, do not make this cluster writable. \
+             Restore into a new one, with the mode Recovery and targetTime: \"{}\".",
+            moment::show(complete.time_ms)
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::RestoredBlocks;
+
+    const TIME: CompleteTime = CompleteTime { time_ms: 1500, open_files: true };
+
+    #[test]
+    fn the_sentence_promises_no_more_than_the_recorded_time_covers() {
+        let mut status =
+            CompleteStatus { age_ms: 2000, interval_seconds: Some(9), ..Default::default() };
+        assert_eq!(status.sentence(), "there has been no complete time for 2 s");
+        status.latest = Some(TIME);
+        assert_eq!(
+            status.sentence(),
+            "all files can be restored as of 1970-01-01T00:00:01.5Z (2 s ago)"
+        );
+        status.latest = Some(CompleteTime { open_files: false, ..TIME });
+        assert!(status.sentence().starts_with("all closed files can be restored as of "));
+        status.withdrawn = Some("a\nb.".into());
+        assert_eq!(status.sentence(), "the complete time is withdrawn: a b");
+        assert_eq!(status.restorable(), None);
+    }
+
+    #[test]
+    fn awaited_files_are_quoted_or_only_counted() {
+        let mut status = CompleteStatus { waiting_file_count: 3, ..Default::default() };
+        assert_eq!(status.awaited().unwrap(), "3 files");
+        (status.waits_for, status.waiting_files) = (Some("uploads".into()), vec!["/a\n".into()]);
+        assert_eq!(status.awaited().unwrap(), r#"uploads ("/a\n" and 2 more)"#);
+    }
+
+    #[test]
+    fn a_restore_offers_the_complete_time_unless_it_is_whole_or_at_that_time() {
+        let whole = RestoredBlocks::default();
+        let lost = Some(RestoredBlocks { files_with_lost_blocks: 1, ..whole });
+        let open = Some(RestoredBlocks { open_files: 1, ..whole });
+        for (target, blocks, is_offered) in [
+            (None, None, true),
+            (None, Some(whole), false),
+            (None, lost, true),
+            (None, open, true),
+            (Some(1000), lost, false),
+            (Some(9000), lost, true),
+            (Some(9000), open, false),
+        ] {
+            let status = json!({
+                "state": "Finished", "complete": TIME, "targetTimeMs": target, "blocks": blocks,
+                "progress": { "rowsDone": 1, "rowsTotal": 1, "percent": 100, "rowsPerSecond": 0 },
+            });
+            let offer = serde_json::from_value::<RecoveryStatus>(status).unwrap().offer();
+            let has_field = |text: String| text.contains("targetTime: \"1970-01-01T00:00:01.5Z\"");
+            assert_eq!(offer.is_some_and(has_field), is_offered, "{target:?} {blocks:?}");
+        }
+    }
 }

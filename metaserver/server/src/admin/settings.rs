@@ -23,6 +23,7 @@ const RESTORE_WAIT: Duration = Duration::from_secs(3);
 /// With `?inherited`, a restored cluster that is read-only lists the unstated ones in `inherit`.
 /// `?unstated` also lists the parts of `backup`, which `metactl` of 0.3.0 rejects.
 /// With `?notes`, `authenticates` is true if these settings or the restored ones note it.
+/// Only those two show the interval for open files.
 pub async fn get(
     State(admin): State<AdminState>,
     RawQuery(query): RawQuery,
@@ -51,6 +52,11 @@ pub async fn get(
     }
     if query.as_deref() != Some("unstated") {
         settings.inherit.retain(|name| !is_part_of_backup(name));
+    }
+    if !matches!(query.as_deref(), Some("notes" | "unstated"))
+        && let Some(blocks) = settings.blocks_mut()
+    {
+        blocks.open_files_interval_seconds = None;
     }
     Ok(Json(settings))
 }

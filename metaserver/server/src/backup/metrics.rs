@@ -94,7 +94,38 @@ fn encode_blocks(
     encoder: &mut DescriptorEncoder<'_>,
     blocks: &BlockBackupStatus,
 ) -> Result<(), std::fmt::Error> {
+    let complete = blocks.complete.clone().unwrap_or_default();
     for (name, help, value) in [
+        (
+            "metafs_block_backup_complete_timestamp_seconds",
+            "The latest time as of which all files can be restored; 0: there is none",
+            complete.restorable().map_or(0, |latest| latest.time_ms) as f64 / 1000.0,
+        ),
+        (
+            "metafs_block_backup_complete_age_seconds",
+            "Age of the complete time, or how long there has been none; 0 without a block backup",
+            complete.age_ms as f64 / 1000.0,
+        ),
+        (
+            "metafs_block_backup_complete_waiting_files",
+            "Files for which the next complete time waits",
+            complete.waiting_file_count as f64,
+        ),
+        (
+            "metafs_block_backup_complete_held_blocks",
+            "Blocks of removed files that are held for the complete time",
+            complete.held_blocks as f64,
+        ),
+        (
+            "metafs_block_backup_complete_held_bytes",
+            "Size of the blocks that are held for the complete time",
+            complete.held_bytes as f64,
+        ),
+        (
+            "metafs_block_backup_open_files_interval_seconds",
+            "How often open files are backed up; 0: never",
+            f64::from(complete.interval_seconds.unwrap_or(0)),
+        ),
         (
             "metafs_block_backup_enabled",
             "1 if finished blocks are uploaded",
@@ -127,7 +158,7 @@ fn encode_blocks(
         ),
         (
             "metafs_block_backup_open_files",
-            "Files open for writing, whose last block has no object yet",
+            "Files open for writing, whose newest bytes may have no object yet",
             blocks.open_files as f64,
         ),
         (

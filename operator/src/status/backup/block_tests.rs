@@ -1,6 +1,8 @@
 //! Tests of the block backup in conditions, status and events.
 
-use metafs_admin_api::{BackupStatus, BlockBackupStatus, Format, Problem, UploadPhase};
+use metafs_admin_api::{
+    BackupStatus, BlockBackupStatus, CompleteStatus, CompleteTime, Format, Problem, UploadPhase,
+};
 use metafs_crds::{MetadataClusterSpec, MetadataClusterStatus};
 use serde_json::Value;
 
@@ -106,6 +108,22 @@ fn new_counts_and_error_texts_are_not_written_at_once() {
     });
     assert!(!must_write(Some(&one), &two, false));
     assert!(must_write(Some(&one), &two, true));
+}
+
+#[test]
+fn a_withdrawal_of_the_complete_time_is_written_at_once_but_its_advance_is_not() {
+    let at = |time_ms: i64, withdrawn: Option<String>| {
+        let (latest, age_ms) = (Some(CompleteTime { time_ms, open_files: true }), time_ms as u64);
+        let complete = Some(CompleteStatus { latest, age_ms, withdrawn, ..Default::default() });
+        shown(BlockBackupStatus { complete, ..synced() })
+    };
+    let (first, withdrawn) = (at(1000, None), at(1000, Some("why".into())));
+    assert!(!must_write(Some(&first), &at(2000, None), false));
+    assert!(must_write(Some(&first), &withdrawn, false));
+    let [first, withdrawn] =
+        [first, withdrawn].map(|own| own.backup.unwrap().blocks.unwrap().complete.unwrap());
+    assert_eq!(first.message, "all files can be restored as of 1970-01-01T00:00:01Z");
+    assert_eq!((first.age_seconds, withdrawn.time), (Some(1), None));
 }
 
 #[test]

@@ -4,7 +4,7 @@
 //! Errors can name a block, and a new message is written at once. So conditions do not quote them.
 
 use metafs_admin_api::{self as admin, DrainState};
-use metafs_crds::{BlockBackupStatus, TieredTree, condition};
+use metafs_crds::{BlockBackupStatus, CompleteStatus, TieredTree, condition};
 
 use super::conditions::{
     ConditionInputs, FAR_BEHIND, LAGGING, credentials_missing, settings_pending, was_synced,
@@ -105,6 +105,7 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     let mut status = BlockBackupStatus::default();
     status.enabled = blocks.enabled;
     status.location = Some(blocks.location.clone()).filter(|location| !location.is_empty());
+    status.complete = blocks.complete.as_ref().map(complete);
     status.waiting_blocks = of_upload(blocks.waiting_blocks);
     status.waiting_bytes = of_upload(blocks.waiting_bytes);
     status.lag_seconds = of_upload(blocks.lag_ms / 1000);
@@ -133,6 +134,24 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     status
 }
 
+fn complete(reported: &admin::CompleteStatus) -> CompleteStatus {
+    let latest = reported.restorable();
+    let mut status = CompleteStatus::default();
+    // Without the age, the message stays true while no leader answers.
+    status.message =
+        latest.map_or_else(|| truncate(&reported.sentence(), 1000), |own| own.to_string());
+    status.time = latest.and_then(|latest| time(latest.time_ms));
+    status.age_seconds = latest.map(|_| int(reported.age_ms / 1000));
+    status.open_files_interval_seconds = Some(reported.interval_seconds.unwrap_or(0).into());
+    status.waits_for = reported.waits_for.as_ref().map(|text| truncate(text, 1000));
+    status.waiting_files =
+        reported.waiting_files.iter().take(20).map(|path| truncate(path, 1000)).collect();
+    status.waiting_file_count = Some(int(reported.waiting_file_count));
+    status.held_blocks = Some(int(reported.held_blocks));
+    status.held_bytes = Some(int(reported.held_bytes));
+    status
+}
+
 fn tiered_tree(tree: &admin::TieredTree) -> TieredTree {
     let mut status = TieredTree::default();
     (status.path, status.policy) = (truncate(&tree.path, 1000), tree.policy.clone());
@@ -146,6 +165,12 @@ pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
     (status.evicting_blocks, status.loading_blocks) = (None, None);
     (status.garbage_objects, status.garbage_bytes, status.deleted_objects) = (None, None, None);
     status.garbage_kept_by = None;
+    if let Some(complete) = &mut status.complete {
+        // Only a first time, a withdrawal and a new interval are written at once.
+        let all = std::mem::take(complete);
+        complete.time = all.time.and(time(0));
+        complete.open_files_interval_seconds = all.open_files_interval_seconds;
+    }
     let rare = [&mut status.borrowed_blocks, &mut status.damaged_blocks, &mut status.only_in_store];
     for count in rare.into_iter().flatten() {
         *count = count.signum();

@@ -41,6 +41,8 @@ pub fn backup(
             // These blocks stay guarded while a new leader counts.
             blocks.only_in_store = blocks.only_in_store.or(last_count.filter(|count| *count > 0));
         }
+    } else if let Some(complete) = status.blocks.as_mut().and_then(|own| own.complete.as_mut()) {
+        complete.age_seconds = None;
     }
     if let Some(verification) = reported.verification() {
         status.last_verified_time = verification.last_success_ms.and_then(time);

@@ -2,6 +2,7 @@
 
 use metafs_backup::{Backup, Contents};
 use metafs_namespace::settings::Location;
+use metafs_types::CompleteTime;
 use serde_json::{Value, json};
 
 use super::contents::{await_heartbeat, find_contents, has_owner, is_alive};
@@ -32,6 +33,8 @@ pub async fn run(located: &Located, wide: bool, output: Output) -> anyhow::Resul
         await_heartbeat("which owners are alive").await;
     }
     let (mut rows, mut tables) = (Vec::new(), Vec::new());
+    let mut header = header(location, wide);
+    let (has_room, mut has_complete) = (header.contains(&"RESTORABLE"), false);
     for (prefix, contents) in found {
         match contents {
             Ok(None) => {}
@@ -49,11 +52,20 @@ pub async fn run(located: &Located, wide: bool, output: Output) -> anyhow::Resul
                 let restorable = read.await.unwrap_or_default();
                 let mut new_rows = table_rows(prefix, &latest, owner_is_alive);
                 new_rows[0].push(restorable.show());
+                let complete = latest.complete.filter(|own| !restorable.is_cut_before(own.time_ms));
+                if let Some(sentence) = complete.map(|own| own.with_age(age_ms(own))) {
+                    if !has_room && output == Output::Table {
+                        eprintln!("{prefix}: {sentence}");
+                    }
+                    new_rows[0].push(sentence);
+                    has_complete = true;
+                }
                 rows.extend(new_rows);
                 let mut table = table_json(prefix, &latest, owner_is_alive);
                 table["window"] = json!(restorable.window);
                 table["gaps"] = json!(restorable.gaps);
                 table["damage"] = json!(restorable.damage);
+                table["complete"] = json!(complete.map(complete_json));
                 tables.push(table);
             }
             Err(error) => {
@@ -63,7 +75,21 @@ pub async fn run(located: &Located, wide: bool, output: Output) -> anyhow::Resul
             }
         }
     }
-    output.show(&tables, render::table(&header(location, wide), &rows))
+    header.extend((has_room && has_complete).then_some("COMPLETE"));
+    output.show(&tables, render::table(&header, &rows))
+}
+
+/// By the clock of this machine.
+fn age_ms(complete: CompleteTime) -> u64 {
+    let now_ms = jiff::Timestamp::now().as_millisecond();
+    u64::try_from(now_ms.saturating_sub(complete.time_ms)).unwrap_or(0)
+}
+
+fn complete_json(complete: CompleteTime) -> Value {
+    let mut value = json!(complete);
+    value["ageMs"] = json!(age_ms(complete));
+    value["message"] = json!(complete.to_string());
+    value
 }
 
 /// Programs read the table of Tablestore, and take the rest of a line for the state.

@@ -30,6 +30,11 @@ impl Restorable {
         found
     }
 
+    /// Whether the damage that was found keeps a restore from reaching this time.
+    pub fn is_cut_before(&self, time_ms: i64) -> bool {
+        self.damage.is_some() && self.window.is_none_or(|window| window.latest_ms < time_ms)
+    }
+
     pub fn show(&self) -> String {
         let mut text = self.window.map_or_else(|| "-".to_owned(), moment::show_window);
         for gap in &self.gaps {

@@ -5,6 +5,7 @@
 
 mod leader;
 mod manifest;
+mod offer;
 mod open;
 mod plan;
 mod source;
@@ -14,6 +15,7 @@ mod waits;
 use anyhow::ensure;
 use clap::{Args, Subcommand};
 
+pub use self::offer::offer;
 use crate::backup::StoreOptions;
 use crate::cluster_client::ConnectionOptions;
 use crate::output::Output;

@@ -22,7 +22,8 @@ pub struct Request {
     /// Addresses (host or host:port) of the admin APIs of all members of the new cluster. The
     /// default is those of --server, or else only the server of --config.
     members: Vec<String>,
-    /// For example "2026-03-01 14:30 UTC" or "2h ago". The default is the latest state.
+    /// For example "2026-03-01 14:30 UTC" or "2h ago". The word "complete" means the latest time
+    /// as of which all files can be restored. The default is the latest state.
     #[arg(long, value_name = "TIME")]
     at: Option<String>,
     /// Format version of a new cluster. The default is the newest one that all its servers support.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::backup::admission::Admission;
-use crate::backup::{self, RestorePhase, inherited_blocks};
+use crate::backup::{self, RestorePhase, inherited_blocks, open_files_interval};
 use crate::batch::Batch;
 use crate::error::RowsError;
 use crate::features::{INHERITED_BLOCKS, SETTINGS_IN_BACKUP};
@@ -37,11 +37,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(())
     }
 
-    /// Returns the `next` settings with the block backup that a restored cluster keeps.
+    /// Returns the `next` settings with the block backup that a restored cluster keeps, and with
+    /// the interval for open files, which every cluster keeps.
     pub(crate) fn inherit_blocks(&mut self, next: &Settings) -> Result<Settings, RowsError> {
         let (admission, format) = (self.state.admission, self.state.format);
         let present = self.settings.clone().filter(|_| format.has(INHERITED_BLOCKS));
-        inherited_blocks::replacing(self, present.as_deref(), next, admission, format)
+        let mut next =
+            inherited_blocks::replacing(self, present.as_deref(), next, admission, format)?;
+        let seconds = present.and_then(|present| present.blocks()?.open_files_interval_seconds);
+        open_files_interval::fill_in(&mut next, seconds);
+        Ok(next)
     }
 
     /// Raises an inherited retention to that of the kept trees. Only a stated one may shorten it.

@@ -6,9 +6,10 @@
 use metafs_format::Format;
 
 use crate::backup::admission::Admission;
-use crate::backup::{self, RestoreState};
+use crate::backup::{self, RestoreState, open_files_interval};
 use crate::block_backup::Era;
 use crate::error::RowsError;
+use crate::features::OPEN_FILES_INTERVAL;
 use crate::keys::{ERAS_KEY, RESTORE_KEY, RESTORED_SETTINGS_KEY};
 use crate::path::resolve::{Committed, Tree};
 use crate::rows::Rows;
@@ -50,6 +51,8 @@ pub(crate) fn from_backup(
     }
     if let Some(former) = restored_backup(rows)? {
         former.complete(&mut complete);
+        let is_older = former.section.is_none() && format.has(OPEN_FILES_INTERVAL);
+        open_files_interval::fill_in(&mut complete, is_older.then_some(0));
     }
     Ok(complete)
 }

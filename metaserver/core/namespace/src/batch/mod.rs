@@ -353,7 +353,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         if format > Format::NEWEST {
             return Err(RowsError::NewerFormat(format).into());
         }
-        self.state.format = self.state.format.max(format);
+        let former = self.state.format;
+        self.state.format = former.max(format);
+        self.leave_out_open_files(former)?;
         self.settle_settings()?;
         Ok(Reply::Done)
     }

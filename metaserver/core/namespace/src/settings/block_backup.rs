@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use metafs_format::tail::in_text_only;
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -11,6 +12,9 @@ use super::{
 
 /// The lowest limit of the bandwidth, in bytes a second. DataNodes drop slower readers.
 pub const MIN_BANDWIDTH: u64 = 256 << 10;
+
+/// The longest time between two backups of the open files, in seconds.
+pub const MAX_OPEN_FILES_INTERVAL: u32 = 86_400;
 
 /// The eviction delay that pauses block eviction. Servers of 0.3.0 take it for 136 years.
 const ENDLESS_DELAY: u32 = u32::MAX;
@@ -36,6 +40,9 @@ pub struct BlockBackupSettings {
     pub retention_hours: Option<Hours>,
     /// The location of objects that the cluster may leave although they are the only copies.
     pub leave_store: Option<String>,
+    /// How often the flushed bytes of open files are backed up; 0: never. `None`: as before, or 60.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "in_text_only")]
+    pub open_files_interval_seconds: Option<u32>,
 }
 
 impl BlockBackupSettings {
@@ -63,6 +70,10 @@ impl BlockBackupSettings {
 impl Settings {
     pub fn blocks(&self) -> Option<&BlockBackupSettings> {
         self.backup.as_ref()?.blocks.as_ref()
+    }
+
+    pub fn blocks_mut(&mut self) -> Option<&mut BlockBackupSettings> {
+        self.backup.as_mut()?.blocks.as_mut()
     }
 
     /// Whether the objects of WARM and COLD blocks stand in for replicas.
@@ -170,6 +181,13 @@ impl BackupSettings {
             return Err(format!(
                 "backup.blocks.maxBytesPerSecond is {limit}: it must be at least {MIN_BANDWIDTH}. \
                  Remove it for no limit"
+            ));
+        }
+        let interval = blocks.open_files_interval_seconds;
+        if let Some(seconds) = interval.filter(|seconds| *seconds > MAX_OPEN_FILES_INTERVAL) {
+            return Err(format!(
+                "backup.blocks.openFilesIntervalSeconds is {seconds}: it must be at most \
+                 {MAX_OPEN_FILES_INTERVAL}. With 0, open files are not backed up"
             ));
         }
         if blocks.tiering && !blocks.enabled {

@@ -92,6 +92,8 @@ impl FormerBackup {
         if !stated.names_store() {
             stated.take_store_of(&former);
         }
+        stated.open_files_interval_seconds =
+            stated.open_files_interval_seconds.or(former.open_files_interval_seconds);
         if omits_tiering && stated.enabled && former.tiering {
             stated.tiering = true;
             stated.pause_evictions();

@@ -30,11 +30,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
-use crate::features::{ACCOUNT_USERS, BACKUP_SETTINGS, BLOCK_BACKUP};
+use crate::features::{ACCOUNT_USERS, BACKUP_SETTINGS, BLOCK_BACKUP, OPEN_FILES_INTERVAL};
 use crate::permission::principal::check_name;
 
 pub use backup::{BackupMode, BackupSettings};
-pub use block_backup::{BlockBackupSettings, BlockPlace, MIN_BANDWIDTH};
+pub use block_backup::{BlockBackupSettings, BlockPlace, MAX_OPEN_FILES_INTERVAL, MIN_BANDWIDTH};
 pub use datanodes::{BALANCER_USER, DatanodeSettings, HostSettings, Service};
 pub use events::{EventSettings, MIN_EVENT_BYTES};
 pub use former_backup::{
@@ -192,6 +192,10 @@ impl Settings {
         self.limit_inherit_to(format);
         if let Some(backup) = self.backup.as_mut().filter(|_| !format.has(BLOCK_BACKUP)) {
             backup.blocks.take_if(|blocks| !blocks.enabled);
+        }
+        if let Some(blocks) = self.blocks_mut().filter(|_| !format.has(OPEN_FILES_INTERVAL)) {
+            // This format backs up no open file anyway.
+            blocks.open_files_interval_seconds.take_if(|seconds| *seconds == 0);
         }
         if !format.has(BACKUP_SETTINGS)
             && let Some(mut backup) = self.backup.clone()

@@ -162,3 +162,63 @@ fn at_format_5_only_the_leader_completes_the_settings() {
     let error = fs.apply(Op::SetSettings(Box::new(newer))).unwrap_err();
     assert!(error.message.contains("no setting of a backup"), "{}", error.message);
 }
+
+fn every(seconds: Option<u32>) -> Option<BlockBackupSettings> {
+    Some(BlockBackupSettings { open_files_interval_seconds: seconds, ..enabled() })
+}
+
+fn interval(fs: &Fs) -> Option<u64> {
+    fs.view().open_files_interval().unwrap().map(|interval| interval.as_secs())
+}
+
+#[test]
+fn only_a_block_backup_that_begins_at_format_6_includes_open_files_by_default() {
+    let formed = |blocks| Fs::formed(Some(Format::V5), at(BUCKET, Disabled, blocks));
+    let mut paused = source(Format::V5, BUCKET);
+    set(&mut paused, at(BUCKET, Disabled, Some(Default::default())));
+    for (mut fs, expected) in [
+        (formed(every(None)), None),
+        (paused, None),
+        (formed(None), Some(60)),
+        (formed(Some(Default::default())), Some(60)),
+    ] {
+        assert_eq!(interval(&fs), None);
+        for _ in 0..2 {
+            fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
+            set(&mut fs, at(BUCKET, Disabled, every(None)));
+            assert_eq!(interval(&fs), expected);
+        }
+    }
+}
+
+#[test]
+fn the_interval_for_open_files_outlasts_its_omission_and_a_restore() {
+    for (format, stated, expected) in [
+        (Format::V5, None, None),
+        (Format::V6, None, Some(60)),
+        (Format::V6, Some(0), None),
+        (Format::V6, Some(7), Some(7)),
+    ] {
+        let mut source = source(format, BUCKET);
+        for blocks in [every(stated), every(None)] {
+            set(&mut source, at(BUCKET, Disabled, blocks));
+            assert_eq!(interval(&source), expected);
+        }
+        for (blocks, expected) in
+            [(None, expected), (every(None), expected), (every(Some(9)), Some(9))]
+        {
+            let mut fs = restored(&source, at(BUCKET, Recovery, blocks));
+            set(&mut fs, at(BUCKET, AsyncUpload, every(None)));
+            assert_eq!(interval(&fs), expected, "{format} {stated:?}");
+        }
+    }
+}
+
+#[test]
+fn format_5_holds_back_the_interval_but_not_the_block_backup() {
+    for (seconds, held_back) in [(0, 0), (7, 1)] {
+        let mut settings = at(BUCKET, AsyncUpload, every(Some(seconds)));
+        assert_eq!(settings.limit_to(Format::V5).len(), held_back);
+        assert_eq!(settings.blocks(), Some(&enabled()));
+    }
+}

@@ -25,6 +25,17 @@ pub(super) fn check(blocks: &BlockBackupStatus, is_read_only: bool, found: &mut 
     if blocks.enabled && !blocks.synced && (blocks.waiting_blocks > 0 || !blocks.counting) {
         found.add(Reason::BlocksNotSynced, "The contents of some files are not backed up yet.");
     }
+    if let Some(complete) = blocks.complete.as_ref().filter(|own| blocks.enabled && own.is_behind())
+    {
+        let awaited = complete
+            .awaited()
+            .map(|awaited| format!(". The next complete time waits for {awaited}"));
+        let (sentence, awaited) = (complete.sentence(), awaited.unwrap_or_default());
+        found.add(
+            Reason::CompleteTimeBehind,
+            format!("The backup is behind, and {sentence}{awaited}"),
+        );
+    }
     let needs_store = blocks.enabled || blocks.only_in_store > 0;
     if blocks.counting && needs_store && !found.has_any(&[Reason::BlocksUnchecked]) {
         let text = "The leader has not checked yet which blocks are backed up.";

@@ -26,7 +26,7 @@ pub struct Problem {
     pub reason: Reason,
     /// See [`Reason::level`].
     pub level: Level,
-    /// Whole sentences for people. They name no file and no user.
+    /// Whole sentences for people. They name no user, and only the files that the statuses list.
     pub text: String,
     /// See [`Reason::runbook`].
     pub runbook: &'static str,

@@ -198,6 +198,16 @@ fn a_block_backup_is_healthy_if_it_is_off_or_has_its_own_objects() {
 }
 
 #[test]
+fn the_complete_time_is_a_problem_only_when_it_is_overdue_or_withdrawn() {
+    let with = |complete: Value| with_blocks(json!({"complete": complete}));
+    assert_eq!(with(json!({"ageMs": 30_000})), []);
+    assert_eq!(with(json!({"ageMs": 30_001})), [CompleteTimeBehind]);
+    assert_eq!(with(json!({"ageMs": 150_000, "intervalSeconds": 60})), []);
+    assert_eq!(with(json!({"ageMs": 150_001, "intervalSeconds": 60})), [CompleteTimeBehind]);
+    assert_eq!(with(json!({"withdrawn": "why"})), [CompleteTimeBehind]);
+}
+
+#[test]
 fn a_lasting_error_of_the_store_is_critical_for_blocks_without_replicas() {
     assert_eq!(with_blocks(error("Unreachable", 5)), [BackupFailing]);
     assert_eq!(with_blocks(error("BucketMissing", 0)), [BackupUnusable]);

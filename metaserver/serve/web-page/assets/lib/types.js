@@ -45,12 +45,16 @@
  *   damage?: {foundMs: number, message: string},
  *   problem?: {message: string}}} BackupVerification */
 
+/** @typedef {{latest: {timeMs: number, openFiles: boolean} | null, ageMs: number,
+ *   intervalSeconds: number | null, withdrawn: string | null, waitingFileCount: number,
+ *   heldBlocks: number, heldBytes: number}} CompleteStatus */
+
 /** @typedef {{enabled: boolean, location: string, synced: boolean, counting: boolean,
  *   waitingBlocks: number, waitingBytes: number, lagMs: number, openFiles: number,
  *   borrowedBlocks: number, damagedBlocks: number, onlyInStore: number, uploadedBlocks: number,
  *   uploadedBytes: number, verifiedMs: number | null, verifying: boolean, drain: string | null,
  *   loadingBlocks: number, evictingBlocks: number, tiering: boolean, tieredTreeCount: number,
- *   tieringPaused?: boolean,
+ *   tieringPaused?: boolean, complete?: CompleteStatus | null,
  *   garbageObjects: number, garbageBytes: number, workers: number,
  *   garbageKeptBy?: string[], formerBytes?: number,
  *   problem: {message: string} | null,

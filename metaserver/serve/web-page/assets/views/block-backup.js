@@ -1,9 +1,9 @@
 // The part of the backup's card about the contents of files.
 
-import { bytes, count, counted, duration, time } from "../lib/format.js";
+import { bytes, count, counted, duration, time, zonedTime } from "../lib/format.js";
 import { note } from "../lib/widgets.js";
 
-/** @import { BlockBackupStatus } from "../lib/types.js" */
+/** @import { BlockBackupStatus, CompleteStatus } from "../lib/types.js" */
 
 /** @param {number} blocks @param {number} size */
 const amount = (blocks, size) => `${counted(blocks, "block")}, ${bytes(size)}`;
@@ -14,7 +14,33 @@ export function contentsDoubt(blocks) {
   if (!blocks?.enabled) return undefined;
   if (blocks.problem) return "Failing";
   if (blocks.counting) return "Checking the blocks";
-  return blocks.synced ? undefined : "Contents are behind";
+  const { synced, complete, openFiles } = blocks;
+  if (!synced || (complete && isBehind(complete))) return "Contents are behind";
+  return openFiles > 0 && !complete?.intervalSeconds ? "Only closed files" : undefined;
+}
+
+/** As `CompleteStatus::is_behind`. @param {CompleteStatus} complete */
+const isBehind = ({ withdrawn, ageMs, intervalSeconds }) =>
+  !!withdrawn || ageMs / 1000 > 2 * (intervalSeconds ?? 0) + 30;
+
+/** @param {CompleteStatus} complete */
+function sentence({ latest, ageMs, withdrawn }) {
+  const age = duration(ageMs / 1000);
+  if (withdrawn) return `withdrawn: ${withdrawn}`;
+  if (!latest) return `none for ${age}`;
+  const files = latest.openFiles ? "files" : "closed files";
+  return `all ${files} can be restored as of ${zonedTime(latest.timeMs)} (${age} ago)`;
+}
+
+/** @param {CompleteStatus} complete @returns {([string, string] | false)[]} */
+function completeFacts(complete) {
+  const { intervalSeconds, waitingFileCount, heldBlocks, heldBytes } = complete;
+  return [
+    ["Complete time", sentence(complete)],
+    waitingFileCount > 0 && ["The next one waits for", counted(waitingFileCount, "file")],
+    heldBlocks > 0 && ["Held for it", amount(heldBlocks, heldBytes)],
+    ["Backup of open files", intervalSeconds ? `every ${duration(intervalSeconds)}` : "off"],
+  ];
 }
 
 /** @param {BlockBackupStatus | undefined} blocks @returns {([string, string] | false)[]} */
@@ -26,6 +52,7 @@ export function contentsFacts(blocks) {
   const waiting = (blocks.counting ? "at least " : "") + amount(waitingBlocks, blocks.waitingBytes);
   const verified = blocks.verifiedMs ? time(blocks.verifiedMs) : "not yet";
   return [
+    ...(blocks.complete ? completeFacts(blocks.complete) : []),
     (enabled || onlyInStore > 0) && !!location && ["Objects of blocks", location],
     enabled && ["Waiting for upload", waiting],
     enabled && waitingBlocks > 0 && ["Longest wait", duration(blocks.lagMs / 1000)],

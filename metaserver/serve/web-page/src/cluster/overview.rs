@@ -52,14 +52,16 @@ async fn gather(
     activity: &Activity,
     visitor: &Visitor,
 ) -> Result<Value, FsError> {
-    let own = own_status(host).await?;
+    let own = without_paths(own_status(host).await?);
     let mut others: Vec<&MemberFields> = own.members.values().map(|known| &known.member).collect();
     others.retain(|member| member.name != own.own.name);
     let mut questions = Vec::new();
     for MemberFields { admin, web, .. } in &others {
         questions.push(join(host.status_of(admin), relay.ask_member(visitor, web, "activity")));
     }
-    let (statuses, samples): (Vec<_>, Vec<_>) = join_all(questions).await.into_iter().unzip();
+    let (statuses, samples): (Vec<Option<Status>>, Vec<_>) =
+        join_all(questions).await.into_iter().unzip();
+    let statuses = Vec::from_iter(statuses.into_iter().map(|status| status.map(without_paths)));
     let mut facts = Facts::new(statuses.iter().flatten().chain([&own]));
     let (leader, best) = (facts.leader(), facts.best().unwrap_or(&own));
     if best.vitals.is_none() {
@@ -77,10 +79,6 @@ async fn gather(
         // They can name the groups of all users, which only administrators may see.
         restore.settings_differences = None;
     }
-    if let Some(blocks) = backup.as_mut().and_then(|backup| backup.blocks.as_mut()) {
-        // The visitor may have no right to know these paths.
-        blocks.tiered_trees.clear();
-    }
     Ok(json!({
         "name": host.settings().ok().map(|settings| settings.nameservice.clone()),
         "server": own.own.name,
@@ -96,6 +94,15 @@ async fn gather(
         "undelete": best.undelete,
         "activity": activity::points(&samples),
     }))
+}
+
+/// The visitor may have no right to know these paths, which the verdict would repeat.
+fn without_paths(mut status: Status) -> Status {
+    if let Some(blocks) = status.backup.as_mut().and_then(|backup| backup.blocks.as_mut()) {
+        blocks.tiered_trees.clear();
+        blocks.complete.iter_mut().for_each(|complete| complete.waiting_files.clear());
+    }
+    status
 }
 
 async fn own_status(host: &dyn Host) -> Result<Status, FsError> {
