@@ -484,13 +484,17 @@ campaigns:
     short: [--minutes 1]
     run: use_last_release; soak_servers upgrade "$@"
   - name: blocks
-    options: '[--minutes N] [--seed S] [--backup 0]'
+    options: '[--minutes N] [--seed S] [--backup 0] [--interval SECONDS]'
     short: [--minutes 1]
     run: soak_blocks blocks "$@"
   - name: hbase
     options: '[--minutes N]'
     short: [--minutes 1]
     run: soak_blocks hbase "$@"
+  - name: hbase-loss
+    options: '[--rounds N] [--seed S] [--interval SECONDS]'
+    short: [--rounds 2]
+    run: soak_blocks hbase-loss "$@"
   - name: spark
     options: '[--minutes N]'
     short: [--minutes 1]

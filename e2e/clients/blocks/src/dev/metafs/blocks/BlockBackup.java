@@ -26,6 +26,8 @@ final class BlockBackup {
   String targetTime;
   int historyHours = 1;
   boolean uploadsBlocks = true;
+  /** How often open files are backed up. 0 is never, and null is the default. */
+  Long intervalSeconds;
   /** More fields of "blocks", with commas. */
   String options = "";
 
@@ -57,7 +59,7 @@ final class BlockBackup {
 
   /** Waits until all finished blocks have objects, and the backup has their marks. */
   void awaitStored() throws Exception {
-    eventually(() -> cluster.client.fsck("/ -openforwrite").mentions("not in the store:\t0"));
+    eventually(cluster.client::assertStored);
     await("synced", true);
     awaitNamespace();
   }
@@ -74,10 +76,7 @@ final class BlockBackup {
   /** Destroys the servers and all disks of the DataNodes, which stay stopped. */
   void loseEverything() throws Exception {
     servers.destroy();
-    for (Node node : cluster.running()) {
-      node.stop();
-      node.emptyVolume();
-    }
+    cluster.destroyNodes();
   }
 
   /** Forms a read-only cluster from the backup. */
@@ -118,7 +117,8 @@ final class BlockBackup {
           replacedBackupRetentionHours: %<s
           takeover: %s
           targetTime: %s
-          blocks: {enabled: %s, directory: {path: %s}, maxBytesPerSecond: %s, %s}
+          blocks: {enabled: %s, directory: {path: %s}, maxBytesPerSecond: %s,
+            openFilesIntervalSeconds: %s, %s}
         """
         .formatted(
             mode,
@@ -129,6 +129,7 @@ final class BlockBackup {
             uploadsBlocks,
             store,
             bytesPerSecond,
+            intervalSeconds,
             options);
   }
 }

@@ -195,6 +195,7 @@ public class BlockBackupTest extends ClusterTest {
   @Test
   public void lossesAreListedAndAnotherStoreGetsItsOwnObjects() throws Exception {
     cluster.addEmbedded(1);
+    backup.intervalSeconds = 0L;
     backup.enable();
     write("/appended", 1, 700);
     client.write("/lost", 1, 700);

@@ -39,6 +39,15 @@ final class Campaign {
     return (long) Double.parseDouble(options.get(option));
   }
 
+  /** Exits if the option is below 1. */
+  long positive(String option) {
+    if (number(option) < 1) {
+      OUT.println("error: " + option + " must be at least 1");
+      System.exit(2);
+    }
+    return number(option);
+  }
+
   /** Returns the option --minutes in seconds. */
   long seconds() {
     return (long) (60 * Double.parseDouble(options.getOrDefault("--minutes", "0")));

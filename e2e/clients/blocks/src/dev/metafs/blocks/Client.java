@@ -118,6 +118,11 @@ final class Client {
     return run(this::newFsck, arguments);
   }
 
+  /** Checks that the block backup has all finished blocks. */
+  void assertStored() throws Exception {
+    fsck("/ -openforwrite").mentions("not in the store:\t0");
+  }
+
   void awaitHealthy() throws Exception {
     eventually(() -> fsck("/").mentions("is HEALTHY"));
   }

@@ -81,6 +81,14 @@ final class Cluster {
     return nodes.stream().filter(Node::isRunning).toList();
   }
 
+  /** Stops the running DataNodes, and deletes their disks. */
+  void destroyNodes() throws Exception {
+    for (Node node : running()) {
+      node.stop();
+      node.emptyVolume();
+    }
+  }
+
   void awaitReports() throws Exception {
     for (Node node : running()) servers.awaitDatanode(node.address(), "reported", true);
   }

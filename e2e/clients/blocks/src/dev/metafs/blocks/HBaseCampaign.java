@@ -4,17 +4,11 @@ import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertTrue;
 
 import dev.metafs.support.Conditions;
-import java.io.File;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.Future;
-import org.apache.hadoop.conf.Configuration;
-import org.apache.hadoop.fs.FileUtil;
-import org.apache.hadoop.hbase.HBaseConfiguration;
 import org.apache.hadoop.hbase.client.Connection;
-import org.apache.hadoop.hbase.client.ConnectionFactory;
-import org.apache.hadoop.hbase.master.HMaster;
 
 /**
  * Kills the leader, a DataNode and a standalone HBase under load, and loses all disks at the end.
@@ -23,11 +17,13 @@ import org.apache.hadoop.hbase.master.HMaster;
 final class HBaseCampaign {
   private final Campaign campaign;
   private final Cluster cluster;
+  private final HBaseProcess hbase;
   private final HBaseRows rows = new HBaseRows();
 
   private HBaseCampaign(Campaign campaign, Cluster cluster) {
     this.campaign = campaign;
     this.cluster = cluster;
+    hbase = new HBaseProcess(cluster);
   }
 
   public static void main(String[] arguments) {
@@ -40,10 +36,9 @@ final class HBaseCampaign {
     cluster.addProcesses(4);
     BlockBackup backup = new BlockBackup(cluster);
     backup.enable();
-    Configuration conf = configure();
-    startHBase();
+    hbase.start();
     int rounds = 0;
-    try (Connection connection = ConnectionFactory.createConnection(conf)) {
+    try (Connection connection = hbase.connect()) {
       eventually(() -> rows.createTable(connection));
       Future<?> load = Campaign.inBackground(() -> rows.load(connection));
       long start = System.nanoTime();
@@ -56,7 +51,7 @@ final class HBaseCampaign {
       verify(connection);
     }
     loseEverything(backup);
-    try (Connection connection = ConnectionFactory.createConnection(conf)) {
+    try (Connection connection = hbase.connect()) {
       eventually(() -> assertTrue(connection.getAdmin().isTableAvailable(HBaseRows.TABLE)));
       verify(connection);
     }
@@ -73,8 +68,8 @@ final class HBaseCampaign {
     node.stop();
     if (number % 2 == 1) rows.awaitMore(load);
     campaign.log("killing HBase");
-    cluster.processes.kill("hbase");
-    startHBase();
+    hbase.kill();
+    hbase.start();
     rows.awaitMore(load);
     cluster.servers.start(leader);
     node.start();
@@ -83,38 +78,19 @@ final class HBaseCampaign {
   /** HBase is killed, so its last rows are only in its open log, which the drain must store. */
   private void loseEverything(BlockBackup backup) throws Exception {
     campaign.log("killing HBase, draining, and losing all servers and disks");
-    cluster.processes.kill("hbase");
+    hbase.kill();
     cluster.servers.change("backup drain");
     backup.loseEverything();
-    assertTrue("ZooKeeper's data", FileUtil.fullyDelete(localDirectory()));
+    hbase.deleteDisk();
     backup.restore();
     // HBase writes when it starts.
     for (Node node : cluster.nodes) node.start();
     backup.enable();
     cluster.awaitReports();
-    startHBase();
-  }
-
-  private File localDirectory() {
-    return new File(cluster.processes.directory, "hbase");
+    hbase.start();
   }
 
   private void verify(Connection connection) throws IOException {
     campaign.log("all " + rows.verify(connection) + " rows are there");
-  }
-
-  private Configuration configure() throws IOException {
-    Configuration site = HBaseRows.site(cluster.client.fs.getUri() + "/hbase", localDirectory());
-    cluster.processes.write("hbase-site.xml", site);
-    return HBaseConfiguration.create(site);
-  }
-
-  private void startHBase() throws IOException {
-    ProcessBuilder command = cluster.processes.java(HMaster.class, "start");
-    // HBase's log writer works only with the version of Hadoop's client that HBase brings.
-    String confs = ".:" + System.getProperty("blocks.e2e") + "/clients/conf:";
-    command.environment().put("CLASSPATH", confs + System.getProperty("blocks.hbase"));
-    command.command().addAll(1, HBaseRows.JAVA_OPTIONS);
-    cluster.processes.startDaemon("hbase", command);
   }
 }

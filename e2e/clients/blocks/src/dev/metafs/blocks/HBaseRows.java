@@ -8,7 +8,9 @@ import java.io.File;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Random;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.apache.hadoop.conf.Configuration;
@@ -36,6 +38,9 @@ public final class HBaseRows {
 
   /** The rows below this number are acknowledged. */
   private volatile long acknowledged;
+
+  /** The values of {@link #acknowledged} by their times, in ms since the epoch. */
+  private final NavigableMap<Long, Long> history = new ConcurrentSkipListMap<>();
 
   private volatile boolean isOver;
 
@@ -67,6 +72,7 @@ public final class HBaseRows {
   /** Writes rows until {@link #endLoad}. HBase's client retries while HBase is down. */
   public Void load(Connection connection) throws Exception {
     Table table = connection.getTable(TABLE);
+    history.putIfAbsent(0L, acknowledged);
     while (!isOver) {
       List<Put> puts = new ArrayList<>();
       for (long row = acknowledged; row < acknowledged + BATCH; row++) {
@@ -74,6 +80,7 @@ public final class HBaseRows {
       }
       table.put(puts);
       acknowledged += BATCH;
+      history.put(System.currentTimeMillis(), acknowledged);
       Thread.sleep(20);
     }
     return null;
@@ -85,6 +92,13 @@ public final class HBaseRows {
 
   long acknowledged() {
     return acknowledged;
+  }
+
+  /** Returns the rows that {@link #load} had got acknowledged before this time, for a new load. */
+  HBaseRows before(long timeMs) {
+    HBaseRows earlier = new HBaseRows();
+    earlier.acknowledged = history.lowerEntry(timeMs).getValue();
+    return earlier;
   }
 
   /** Waits for further rows of a running {@link #load}. */

@@ -52,8 +52,8 @@ final class KillCampaign {
 
   public static void main(String[] arguments) {
     String seed = Integer.toUnsignedString(new Random().nextInt());
-    Campaign campaign =
-        new Campaign(arguments, Map.of("--minutes", "10", "--seed", seed, "--backup", "1"));
+    var defaults = Map.of("--minutes", "10", "--seed", seed, "--backup", "1", "--interval", "1");
+    Campaign campaign = new Campaign(arguments, defaults);
     campaign.run(
         ClusterTest.QUICK,
         Duration.ofMinutes(10),
@@ -122,6 +122,7 @@ final class KillCampaign {
   /** Turns tiering on or off, and waits until the replicas have followed. */
   private void setTiering(boolean isOn) throws Exception {
     backup.historyHours = 0;
+    backup.intervalSeconds = campaign.number("--interval");
     backup.options = "retentionHours: 0, evictionDelaySeconds: 1, tiering: " + isOn;
     backup.enable();
     cluster.isTiered = isOn;

@@ -2,6 +2,7 @@ package dev.metafs.blocks;
 
 import static dev.metafs.support.Conditions.eventually;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.File;
 import java.io.IOException;
 import java.net.URI;
@@ -44,6 +45,12 @@ final class Minio {
     rclone("copy", directory.getPath(), ":s3:" + bucket);
   }
 
+  /** Returns the bytes of all objects in a bucket. */
+  long size(String bucket) throws Exception {
+    String json = rclone("size", "--quiet", "--json", ":s3:" + bucket);
+    return new ObjectMapper().readTree(json).get("bytes").asLong();
+  }
+
   /** Returns Hadoop's S3A with its default tuning. */
   static FileSystem s3a(String endpoint, String bucket) throws IOException {
     Configuration conf = new Configuration();
@@ -58,14 +65,14 @@ final class Minio {
     return FileSystem.newInstance(URI.create("s3a://" + bucket), conf);
   }
 
-  private void rclone(String... arguments) throws Exception {
+  private String rclone(String... arguments) throws Exception {
     Map<String, String> environment =
         Map.of(
             "RCLONE_S3_PROVIDER", "Minio",
             "RCLONE_S3_ENDPOINT", endpoint,
             "RCLONE_S3_ACCESS_KEY_ID", KEY_ID,
             "RCLONE_S3_SECRET_ACCESS_KEY", SECRET);
-    processes.run(command("rclone", environment, arguments));
+    return processes.run(command("rclone", environment, arguments));
   }
 
   private ProcessBuilder command(String name, Map<String, String> variables, String... arguments) {
