@@ -52,7 +52,6 @@ use super::tablestore::{CredentialsSecret, Tablestore, default_retention};
              underscores, not beginning with a digit"
         )
         .field_path(".prefix"),
-    validation = backup_rules::place_changes_while_disabled(),
     validation = backup_rules::target_time_stays_read_only("backup"),
     validation = backup_rules::tiering_needs_uploads("backup"),
     validation = backup_rules::blocks_have_no_second_store("backup"),
@@ -86,8 +85,8 @@ pub struct Backup {
 
     /// First part of the names of the backup's objects or table, such as metafs/warehouse. A
     /// restore needs the value of the lost cluster, so choose one and note it. The default contains
-    /// the uid of the first resource on the volumes; status.backup.prefix shows it. Prefix and
-    /// store can be changed only while the mode is Disabled.
+    /// the uid of the first resource on the volumes; status.backup.prefix shows it. With the mode
+    /// AsyncUpload, a change of the prefix or the store moves the backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 200), regex(pattern = r"^[-\w][-.\w]*(/[-\w][-.\w]*)*$"))]
     pub prefix: Option<String>,

@@ -4,6 +4,7 @@
 //! a single change, while it runs.
 
 use kube::core::Rule;
+use metafs_namespace::features::BACKUP_MOVE;
 
 /// An expression for the first of these texts that exists below `root`, or else for an empty text.
 fn text(root: &str, paths: &[&str]) -> String {
@@ -54,7 +55,17 @@ pub fn unless_disabled(expression: &str) -> Rule {
     Rule::new(format!("{} || ({expression})", is_disabled("oldSelf")))
 }
 
-/// A rule of `spec.backup`.
+/// An expression that is true if the servers take another location in `spec.backup` for a move.
+fn may_move() -> String {
+    let [new, old] = ["self", "oldSelf"].map(|root| text(root, &["spec.backup.mode"]));
+    let (current, needed) =
+        (first_of("self", &["status.formatVersion.current"], "0"), BACKUP_MOVE.format.0);
+    format!("({new} == 'AsyncUpload' && {old} == 'AsyncUpload' && {current} >= {needed})")
+}
+
+const MOVES: &str = "From format version 6 on, a spec.backup that keeps the mode AsyncUpload can \
+                     move to a stated store and prefix";
+
 pub fn place_changes_while_disabled() -> Rule {
     let place = [
         "s3.bucket",
@@ -67,11 +78,21 @@ pub fn place_changes_while_disabled() -> Rule {
         "tablestore.instance",
         "tablestore.endpoint",
     ];
-    let same = place.map(|path| unchanged(&[path])).join(" && ");
-    unless_disabled(&same).message(
+    let is_same = |path| {
+        ["self", "oldSelf"].map(|root| text(&format!("{root}.spec.backup"), &[path])).join(" == ")
+    };
+    let message = format!(
         "the store can change only while spec.backup.mode is Disabled: set the mode to Disabled, \
-         change the store, and set the mode again; this starts a new backup",
-    )
+         change the store, and set the mode again; this starts a new backup. {MOVES}"
+    );
+    Rule::new(format!(
+        "!has(self.spec.backup) || !has(oldSelf.spec.backup) || {} || {} || ({})",
+        is_disabled("oldSelf.spec.backup"),
+        may_move(),
+        place.map(is_same).join(" && ")
+    ))
+    .message(message.as_str())
+    .field_path(".spec.backup")
 }
 
 /// A spec without a prefix may name the one in use, because that moves no backup. `field` is the
@@ -86,10 +107,12 @@ pub fn prefix_changes_while_disabled(section: &str, field: &str) -> Rule {
     let message = format!(
         "spec.{section}.{field} can change only while spec.{section}.mode is Disabled, except from \
          the default to the value of {shown}: set the mode to Disabled, change the prefix, and set \
-         the mode again; this starts a new backup"
+         the mode again; this starts a new backup. {MOVES}"
     );
+    let moves = may_move();
     Rule::new(format!(
         "!has(self.spec.{section}) || !has(oldSelf.spec.{section}) || {was_off} || {new} == {old} || \
+         ({new} != '' && {moves}) || \
          ({old} == '' && ({new} == {in_use} || {blocks}.endsWith('/' + {new} + '/blocks')))"
     ))
     .message(message.as_str())
@@ -179,6 +202,7 @@ pub fn only_copies_stay_in_reach() -> Rule {
         confirms("self"),
         confirms("oldSelf"),
         format!("!{}", leaves("self")),
+        format!("({} && {})", may_move(), spec("self", "blocks.enabled", "true")),
         // Or no status could be written after a change that came at the same time.
         leaves("oldSelf"),
     ];

@@ -63,8 +63,8 @@ pub struct BlockBackup {
     pub retention_hours: Option<f64>,
 
     /// Confirms that the cluster may leave a store that can have the only copy of blocks. Its value
-    /// must be status.backup.blocks.location. Without it, the uploads cannot end or move to another
-    /// store while tiering is on or blocks are only in the store. Remove it afterwards.
+    /// must be status.backup.blocks.location. Without it, the uploads cannot end while tiering is
+    /// on or blocks are only in the store. A move does not need it. Remove it afterwards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 1024))]
     pub leave_store: Option<String>,

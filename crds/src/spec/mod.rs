@@ -300,6 +300,7 @@ pub use templates::Templates;
     validation = backup_rules::tablestore_is_removed_while_disabled(),
     validation = backup_rules::prefix_changes_while_disabled("tablestore", "tablePrefix"),
     validation = backup_rules::prefix_changes_while_disabled("backup", "prefix"),
+    validation = backup_rules::place_changes_while_disabled(),
     validation = backup_rules::only_copies_stay_in_reach(),
     validation = backup_rules::backup_is_removed_while_disabled(),
     validation = backup_rules::deleted_blocks_are_backed_up(),

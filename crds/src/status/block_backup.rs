@@ -84,6 +84,11 @@ pub struct BlockBackupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_bytes: Option<i64>,
 
+    /// What a move of the backup waits for, or that it is complete, and the former locations. It
+    /// stays until `kubectl metafs NAME backup move --delete-former` has deleted them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup_move: Option<String>,
+
     /// Number of objects that the present leader has deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted_objects: Option<i64>,

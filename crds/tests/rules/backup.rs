@@ -106,6 +106,12 @@ async fn a_running_backup_changes_its_form_but_not_its_place_or_time() {
     };
     let (tiers, off) = (|| blocks(true, true, 0), || json!({ "mode": "Disabled" }));
     let leave = |store| set(json!({ "blocks": { "enabled": false, "leaveStore": store } }));
+    let at_format = |current: u32| {
+        let mut status = tiers();
+        status["formatVersion"] = json!({ "current": current, "supported": 6 });
+        status
+    };
+    let elsewhere = || set(json!({ "s3": { "bucket": "d" }, "prefix": "q" }));
     let api = api(&client);
     // Spec, status, change, and a part of the expected error.
     for (spec, status, change, expected) in [
@@ -131,6 +137,11 @@ async fn a_running_backup_changes_its_form_but_not_its_place_or_time() {
         (&aims, state("FINISH"), uploads.clone(), ""),
         (&older, state("FINISH"), json!({ "tablestore": time()["backup"] }), "has not begun"),
         (&older, none(), uploads.clone(), "cannot both be set"),
+        (&stores, at_format(5), elsewhere(), "can change only while"),
+        (&stores, at_format(6), elsewhere(), ""),
+        (&stores, at_format(6), set(in_bucket("d")), ""),
+        (&stores, at_format(6), set(json!({ "prefix": null })), "can change only while"),
+        (&stores, at_format(6), set(off()), "the only copy"),
         (&stores, tiers(), set(off()), "the only copy"),
         (&stores, blocks(true, false, 1), set(off()), "the only copy"),
         (&stores, blocks(true, false, 0), set(off()), ""),

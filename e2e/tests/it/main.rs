@@ -6,6 +6,7 @@
 
 mod access_times;
 mod backup_commands;
+mod backup_move;
 mod bad_input;
 mod block_ids;
 mod clocks;

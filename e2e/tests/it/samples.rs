@@ -164,11 +164,11 @@ async fn files_that_were_cut_back_stay_in_the_verdict_until_they_are_deleted() {
     .await;
 }
 
-fn sample(format: u32) -> Sample {
+pub(crate) fn sample(format: u32) -> Sample {
     Sample::of(&Path::new(env!("CARGO_MANIFEST_DIR")).join("samples"), format)
 }
 
-fn one_server(format: Format) -> Options {
+pub(crate) fn one_server(format: Format) -> Options {
     Options { servers: 1, format: Some(format), ..Options::default() }
 }
 

@@ -25,7 +25,7 @@ use tracing::info;
 use self::server_side::Applier;
 use crate::build::credentials::pod_credentials;
 use crate::build::templates::with_claim_metadata_of;
-use crate::build::{Objects, ReadReplicaObjects, secret, tablestore_secret};
+use crate::build::{Objects, ReadReplicaObjects, secret, store_keys, tablestore_secret};
 use crate::cluster_secret;
 use crate::error::{Error, ErrorContext};
 use crate::fetch::FetchedObjects;
@@ -224,9 +224,13 @@ async fn apply_credentials(
     if let Some(live) = live.filter(|_| cluster.keeps_credentials) {
         credentials.keep_unreplaced(live);
     }
+    let mut secret = tablestore_secret::build(cluster, &credentials);
+    if let Some(backup) = &cluster.backup {
+        store_keys::add(&mut secret, backup, fetched, credentials.error.is_none());
+    }
     // An existing Secret is also updated if there are no credentials any more.
     if live.is_some() || !credentials.data.is_empty() {
-        match applier.apply(&tablestore_secret::build(cluster, &credentials)).await {
+        match applier.apply(&secret).await {
             Ok(secret) => applied.credentials_version = secret.resource_version(),
             Err(error) => applied.record(Err(error))?,
         }

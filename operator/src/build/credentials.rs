@@ -36,7 +36,7 @@ const AWS_KEYS: [(&str, &str); 5] = [
     (SECURITY_TOKEN, "AWS_SESSION_TOKEN"),
 ];
 
-type Files = BTreeMap<String, ByteString>;
+pub(super) type Files = BTreeMap<String, ByteString>;
 
 /// The credentials that the pods mount.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -17,6 +17,7 @@ pub mod security;
 pub mod service_account;
 pub mod services;
 pub mod stateful_set;
+pub mod store_keys;
 pub mod tablestore_secret;
 pub mod templates;
 pub mod upgrade;

@@ -78,7 +78,7 @@ async fn put_settings(context: StepContext<'_>) -> Result<(), Error> {
     if let Some(present) = &context.view.leader_settings {
         settings.forced_roles.clone_from(&present.forced_roles);
     }
-    leader(context)?.put_settings(&settings).await?;
+    leader(context)?.put_settings_with_move(&settings).await?;
     Ok(())
 }
 

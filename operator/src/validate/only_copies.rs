@@ -4,8 +4,10 @@
 //! the credentials and the identity from the pods.
 
 use metafs_crds::{BlockBackupStatus, MetadataCluster, MetadataClusterSpec, TablestoreMode};
+use metafs_namespace::features::BACKUP_MOVE;
 use metafs_namespace::settings::BackupSettings;
 
+use super::backup::ValidatedBackup;
 use super::invalid::Invalid;
 use super::{ValidatedCluster, fallback};
 use crate::config::Settings;
@@ -37,6 +39,27 @@ fn inherits_store(
         && last.is_none_or(|last| last.address() == next.address())
 }
 
+/// Whether the servers will copy the blocks to the store of `next`. The omission of a separate
+/// store asks for no move.
+fn is_move(resource: &MetadataCluster, last: &BackupSettings, next: &BackupSettings) -> bool {
+    let format = resource.status.as_ref().and_then(|status| status.format_version.as_ref());
+    let uploads =
+        |own: &BackupSettings| own.mode == TablestoreMode::AsyncUpload && own.includes_blocks();
+    let is_separate =
+        |own: &BackupSettings| own.blocks.as_ref().is_some_and(|own| own.names_store());
+    format.is_some_and(|format| format.current >= BACKUP_MOVE.format.0)
+        && uploads(last)
+        && uploads(next)
+        && (is_separate(next) || !is_separate(last) || last.address() != next.address())
+}
+
+/// A pod can have the keys of several stores, but only one identity.
+fn keeps_identity((last, next): (&ValidatedBackup, &ValidatedBackup)) -> bool {
+    last.pod_identity.is_none()
+        || (last.pod_identity == next.pod_identity
+            && std::mem::discriminant(&last.location) == std::mem::discriminant(&next.location))
+}
+
 /// Whether the pods keep their credentials if the user's Secret, or a key in it, disappears. They
 /// do so after a confirmed move too, because they copy the objects from the former store.
 pub fn keeps_credentials(resource: &MetadataCluster) -> bool {
@@ -65,8 +88,10 @@ pub fn check(
             last.generation == cluster.generation || confirms(&last.spec, store)
         });
     // The location does not show the endpoint.
-    let last_backup =
-        fallback::last_accepted(resource, config, record).and_then(|last| last.settings.backup());
+    let last = fallback::last_accepted(resource, config, record);
+    let last_backup = last.as_ref().and_then(|last| last.settings.backup());
+    let backups = last.as_ref().and_then(|last| last.backup.as_ref()).zip(cluster.backup.as_ref());
+    let moving = backups.filter(|(last, next)| is_move(resource, &last.settings, &next.settings));
     let last_place = last_backup
         .as_ref()
         .and_then(BackupSettings::block_place)
@@ -80,12 +105,20 @@ pub fn check(
         // A restored cluster does not upload yet, and may go on in any way.
         continues || !store.enabled || inherits_store(resource, last_backup.as_ref(), &backup)
     });
-    if is_allowed || stays {
+    if is_allowed || stays || moving.is_some_and(keeps_identity) {
         return Ok(());
     }
     let form = cluster.backup.as_ref().map(|backup| backup.form).unwrap_or_default();
+    if moving.is_some() {
+        let message = format!(
+            "must stay as it is during a move, because the pods copy blocks from {location}. Give \
+             this identity access to both stores, or first change to credentialsSecret"
+        );
+        return Err(Invalid::field(format!("{form}.podIdentity"), message));
+    }
     let message = format!(
-        "{location} may have the only copy of blocks, so the block backup cannot end or move. Undo \
+        "{location} may have the only copy of blocks, so the block backup cannot end, and can \
+         move only to a stated store, from format version 6 on. Undo \
          the change, set blocks.tiering to false, and wait until status.backup.blocks.onlyInStore \
          is 0. Or confirm the change by setting blocks.leaveStore to {location}"
     );
@@ -114,15 +147,32 @@ mod tests {
     }
 
     fn allows(blocks: &Value, last: &Value, next: &Value) -> bool {
+        allows_at(5, blocks, last, next)
+    }
+
+    fn allows_at(format: u32, blocks: &Value, last: &Value, next: &Value) -> bool {
         let [last, mut next] =
             [last, next].map(|spec| resource(serde_json::from_value(spec.clone()).unwrap()));
         let mut backup = json!({ "prefix": "p", "location": "s3://b/p", "blocks": blocks });
         backup["blocks"]["location"] = json!(LOCATION);
         next.status.get_or_insert_default().backup = serde_json::from_value(backup).unwrap();
+        next.status.get_or_insert_default().format_version =
+            serde_json::from_value(json!({ "current": format, "supported": format })).unwrap();
         next.metadata.generation = Some(100);
         let record = UpgradeRecord { accepted: AcceptedSpec::of(&last), ..Default::default() };
         check(&next, &validate(&next, &config(), record.clone()).unwrap(), &config(), &record)
             .is_ok()
+    }
+
+    #[test]
+    fn a_needed_store_is_left_by_a_move_that_keeps_it_readable() {
+        let (needed, last) =
+            (json!({ "enabled": true, "onlyInStore": 1 }), with("prefix", json!("p")));
+        let mut next = with("s3", json!({ "bucket": "c" }));
+        assert!(allows_at(6, &needed, &last, &next));
+        assert!(!allows_at(6, &needed, &last, &with("mode", json!("Disabled"))));
+        next["backup"]["podIdentity"] = json!({ "roleArn": "arn:aws:iam::1:role/other" });
+        assert!(!allows_at(6, &needed, &last, &next));
     }
 
     #[test]

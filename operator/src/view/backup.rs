@@ -168,6 +168,7 @@ struct BlocksTriggerState {
     /// Whether there is a complete time, and whether it is behind.
     complete: Option<(bool, bool)>,
     reads_store: bool,
+    has_moved: Option<bool>,
     tiering: bool,
     verified_ms: Option<i64>,
     drain: Option<DrainState>,
@@ -246,6 +247,7 @@ impl TriggerState {
                     .as_ref()
                     .map(|own| (own.restorable().is_some(), own.is_behind())),
                 reads_store: blocks.only_in_store > 0,
+                has_moved: blocks.backup_move.as_ref().map(|own| own.copied),
                 tiering: blocks.tiering,
                 verified_ms: blocks.verified_ms,
                 drain: blocks.drain,

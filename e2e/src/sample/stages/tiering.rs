@@ -3,6 +3,7 @@
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use metafs_admin_api::SafeMode;
+use metafs_namespace::features::BACKUP_MOVE;
 use metafs_rpc::proto::hdfs::{RollingUpgradeActionProto, RollingUpgradeRequestProto};
 use metafs_types::BlockBackupStatus;
 use serde_json::{Value, json};
@@ -60,9 +61,17 @@ fn settings() -> Value {
 }
 
 pub(super) async fn write_tiered(cluster: &mut Cluster, sample: &Sample) -> anyhow::Result<()> {
-    media::form(cluster, sample, settings()).await?;
+    let (mut settings, moves) = (settings(), sample.format.has(BACKUP_MOVE));
+    if moves {
+        settings["backup"]["prefix"] = "former".into();
+    }
+    media::form(cluster, sample, settings).await?;
     cluster.wait_until_ready().await?;
     cluster.wait_for_backup(TIMEOUT).await?;
+    if moves {
+        let url = format!("/proc/self/cwd/{}/{}", media::OBJECTS, crate::sample::TABLE_PREFIX);
+        cluster.metactl_ok(["backup", "move", &url]).await?;
+    }
     let site = Site::new(&cluster.settings().nameservice, &cluster.hosts()).with(TEST_SETTINGS);
     let hadoop = Hadoop::configure(cluster.dir().context("no directory")?, site).await?;
     let mut datanodes = DataNodes::new(hadoop, cluster.hosts())?;

@@ -138,6 +138,7 @@ fn figures(blocks: &BlockBackupStatus) -> String {
         ("Objects verified", if_on(verified)),
         ("Objects that only a retention keeps", garbage),
         ("They are kept because", listed(&blocks.garbage_kept_by)),
+        ("Move of the backup", blocks.backup_move.as_ref().and_then(|own| own.summary())),
         ("Left behind by a change of the store", former),
         ("Objects deleted in this term", if_any(blocks.deleted_objects)),
         ("Problem of deletions", blocks.deletion_problem.as_ref().map(describe)),

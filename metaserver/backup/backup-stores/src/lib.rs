@@ -5,7 +5,7 @@
 //! Inside, `cloud` and `directory` are the two kinds of `bucket`. `clients` builds the clients of
 //! the crate `object_store` from the `secrets`, `transport` sends their requests, and `failure`
 //! says what an error means. `answers` reads storage classes and ignored ranges. `parts` and
-//! `staged` are the unfinished objects of the two kinds.
+//! `staged` are the unfinished objects of the two kinds. `eras` deletes all objects of an era.
 
 mod answers;
 mod any_store;
@@ -13,6 +13,7 @@ mod bucket;
 mod clients;
 mod cloud;
 mod directory;
+mod eras;
 mod failure;
 mod parts;
 mod secrets;
@@ -32,6 +33,7 @@ pub use any_store::AnyStore;
 pub use bucket::{Bucket, Parts, era_path};
 use cloud::Cloud;
 use directory::Directory;
+pub use eras::{borrowed_note, delete_era};
 pub use transport::requests;
 
 /// An instance of Tablestore, a bucket or a directory, with all backups in it.
@@ -57,7 +59,9 @@ impl Stores {
         location.check().map_err(invalid)?;
         let kind = match location {
             Location::Tablestore(TablestoreLocation { endpoint, instance, region }) => {
-                let client = tablestore_client(endpoint, instance, region.as_deref(), credentials);
+                let name = location.credentials_name().unwrap_or_default();
+                let client =
+                    tablestore_client(endpoint, instance, region.as_deref(), credentials, &name);
                 Kind::Tables(client.map_err(|error| invalid(error.to_string()))?)
             }
             Location::Directory(directory) => {

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use metafs_backup::read_credential;
+use metafs_backup::{CredentialFiles, read_credential};
 use metafs_namespace::settings::{Identity, Location};
 
 /// Names and values of options of `object_store`.
@@ -41,7 +41,10 @@ impl Secrets {
         dir: Option<&Path>,
         environment: Environment<'_>,
     ) -> Result<Self, String> {
-        let keys = || dir.ok_or("no directory with credentials is configured (backupCredentials)");
+        let store = location.credentials_name().unwrap_or_default();
+        let files = dir.map(|dir| CredentialFiles::of(dir, &store));
+        let keys =
+            || files.ok_or("no directory with credentials is configured (backupCredentials)");
         let options = match location {
             Location::S3(s3) if s3.identity == Identity::Pod => pod_identity(
                 environment,
@@ -58,32 +61,34 @@ impl Secrets {
             Location::Gcs(_) => gcs_key(keys()?)?,
             Location::Tablestore(_) | Location::Directory(_) => Vec::new(),
         };
-        let authority = dir.map(|dir| read_text(dir, "ca.crt")).transpose()?.flatten();
+        let authority =
+            files.map(|own| read_text(own.dir, &own.authority())).transpose()?.flatten();
         Ok(Self { options, authority })
     }
 }
 
-fn s3_keys(dir: &Path) -> Result<Options, String> {
-    let required = |names| read_line(dir, names)?.ok_or_else(|| missing(dir, names));
+fn s3_keys(files: CredentialFiles<'_>) -> Result<Options, String> {
+    let required = |names| read_line(files, names)?.ok_or_else(|| missing(files, names));
     let mut options = vec![
         ("aws_access_key_id", required(KEY_ID)?),
         ("aws_secret_access_key", required(KEY_SECRET)?),
     ];
-    options.extend(read_line(dir, TOKEN)?.map(|token| ("aws_session_token", token)));
+    options.extend(read_line(files, TOKEN)?.map(|token| ("aws_session_token", token)));
     Ok(options)
 }
 
-fn azure_keys(dir: &Path) -> Result<Options, String> {
-    match (read_line(dir, &["accountKey"])?, read_line(dir, &["sasToken"])?) {
+fn azure_keys(files: CredentialFiles<'_>) -> Result<Options, String> {
+    match (read_line(files, &["accountKey"])?, read_line(files, &["sasToken"])?) {
         (Some(key), _) => Ok(vec![("azure_storage_account_key", key)]),
         (None, Some(token)) => Ok(vec![("azure_storage_sas_token", token)]),
-        (None, None) => Err(missing(dir, &["accountKey", "sasToken"])),
+        (None, None) => Err(missing(files, &["accountKey", "sasToken"])),
     }
 }
 
-fn gcs_key(dir: &Path) -> Result<Options, String> {
-    let name = "serviceAccountKey";
-    let key = read_text(dir, name)?.ok_or_else(|| missing(dir, &[name]))?;
+fn gcs_key(files: CredentialFiles<'_>) -> Result<Options, String> {
+    let part = "serviceAccountKey";
+    let (dir, name) = (files.dir, files.name(part));
+    let key = read_text(dir, &name)?.ok_or_else(|| missing(files, &[part]))?;
     // The error of the parser could quote the key.
     if !serde_json::from_str(&key).is_ok_and(|key: serde_json::Value| key.is_object()) {
         return Err(format!("{} must be a key in JSON", dir.join(name).display()));
@@ -127,14 +132,16 @@ pub fn is_url(text: &str) -> bool {
     reqwest::Url::parse(text).is_ok_and(|url| url.has_host()) && text.parse::<http::Uri>().is_ok()
 }
 
-fn missing(dir: &Path, names: &[&str]) -> String {
-    format!("the file {} in {} is missing or empty", names.join(" or "), dir.display())
+fn missing(files: CredentialFiles<'_>, names: &[&str]) -> String {
+    let names = Vec::from_iter(names.iter().map(|part| files.name(part)));
+    format!("the file {} in {} is missing or empty", names.join(" or "), files.dir.display())
 }
 
 /// The value in the first of these files that has one.
-fn read_line(dir: &Path, names: &[&str]) -> Result<Option<String>, String> {
-    for name in names {
-        let Some(value) = read_credential(dir, name).map_err(|error| error.0)? else { continue };
+fn read_line(files: CredentialFiles<'_>, names: &[&str]) -> Result<Option<String>, String> {
+    for part in names {
+        let (dir, name) = (files.dir, files.name(part));
+        let Some(value) = read_credential(dir, &name).map_err(|error| error.0)? else { continue };
         // It could not stand in a header.
         if value.contains(char::is_control) {
             return Err(format!("{} has a control character", dir.join(name).display()));
@@ -180,16 +187,42 @@ mod tests {
     }
 
     #[test]
+    fn a_store_with_files_of_its_own_takes_no_part_of_the_common_key() {
+        let dir = tempfile::tempdir().unwrap();
+        let write = |name, text| std::fs::write(dir.path().join(name), text).unwrap();
+        let read = |endpoint: &str| {
+            let (bucket, endpoint) = ("b".to_owned(), Some(endpoint.to_owned()));
+            let store = Location::S3(S3Location { bucket, endpoint, ..Default::default() });
+            let secrets = Secrets::read(&store, Some(dir.path()), &|_| None);
+            secrets.map(|all| String::from_iter(all.options.into_iter().map(|(_, value)| value)))
+        };
+        for name in ["accessKeyId", "accessKeySecret", "securityToken"] {
+            write(name, "c");
+        }
+        write("b_two.test_9000.accessKeyId", "i");
+        assert!(read("http://two.test:9000").unwrap_err().contains("_9000.accessKeySecret"));
+        write("b_two.test_9000.secretAccessKey", "s");
+        assert_eq!(read("http://two.test:9000/").unwrap(), "is");
+        assert_eq!(read("http://one.test:9000").unwrap(), "ccc");
+    }
+
+    #[test]
     fn keys_may_have_the_names_of_aws_and_bad_ones_are_not_quoted() {
         let dir = tempfile::tempdir().unwrap();
         let write = |name, text| std::fs::write(dir.path().join(name), text).unwrap();
         write("AWS_ACCESS_KEY_ID", "id\n");
         write("secretAccessKey", "secret");
-        let values = s3_keys(dir.path()).unwrap().into_iter().map(|(_, value)| value);
+        let values = s3_keys(CredentialFiles::of(dir.path(), "s"))
+            .unwrap()
+            .into_iter()
+            .map(|(_, value)| value);
         assert_eq!(Vec::from_iter(values), ["id", "secret"]);
         write("sessionToken", "hidden\0");
         write("serviceAccountKey", "\"hidden\"");
-        for error in [s3_keys(dir.path()).unwrap_err(), gcs_key(dir.path()).unwrap_err()] {
+        for error in [
+            s3_keys(CredentialFiles::of(dir.path(), "s")).unwrap_err(),
+            gcs_key(CredentialFiles::of(dir.path(), "s")).unwrap_err(),
+        ] {
             assert!(!error.contains("hidden"), "{error}");
         }
     }

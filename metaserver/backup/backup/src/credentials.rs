@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use metafs_namespace::settings::CREDENTIAL_FILES;
 use metafs_tablestore::{Credentials, CredentialsError, CredentialsProvider};
 use parking_lot::Mutex;
 
@@ -14,20 +15,51 @@ const KEY_ID: &str = "accessKeyId";
 const KEY_SECRET: &str = "accessKeySecret";
 const TOKEN: &str = "securityToken";
 
+const AUTHORITY: &str = "ca.crt";
+
 /// Time for which the files are not read again.
 const CACHE_TIME: Duration = Duration::from_secs(1);
 
 type CredentialsResult = Result<Arc<Credentials>, CredentialsError>;
 
+/// Chooses between the files `STORE.NAME` of one store, and the files `NAME` of all stores.
+#[derive(Clone, Copy, Debug)]
+pub struct CredentialFiles<'a> {
+    pub dir: &'a Path,
+    store: &'a str,
+    has_own_keys: bool,
+}
+
+impl<'a> CredentialFiles<'a> {
+    /// `store`: see [`metafs_namespace::settings::Location::credentials_name`].
+    pub fn of(dir: &'a Path, store: &'a str) -> Self {
+        let mut keys = CREDENTIAL_FILES.into_iter().filter(|file| *file != AUTHORITY);
+        let has_own_keys = keys.any(|file| dir.join(format!("{store}.{file}")).exists());
+        Self { dir, store, has_own_keys }
+    }
+
+    /// The file with a part of the key. The parts of two keys are never mixed.
+    pub fn name(&self, part: &str) -> String {
+        if self.has_own_keys { format!("{}.{part}", self.store) } else { part.to_owned() }
+    }
+
+    /// The file with the certificates of a private CA.
+    pub fn authority(&self) -> String {
+        let own = format!("{}.{AUTHORITY}", self.store);
+        if self.dir.join(&own).exists() { own } else { AUTHORITY.to_owned() }
+    }
+}
+
 pub(super) struct MountedCredentials {
     dir: Option<PathBuf>,
+    store: String,
     last: Mutex<Option<(Instant, CredentialsResult)>>,
 }
 
 impl MountedCredentials {
     /// `dir` is the directory with the files; `None` if the configuration has none.
-    pub(super) fn new(dir: Option<PathBuf>) -> Self {
-        Self { dir, last: Mutex::default() }
+    pub(super) fn new(dir: Option<PathBuf>, store: &str) -> Self {
+        Self { dir, store: store.to_owned(), last: Mutex::default() }
     }
 
     fn read(&self) -> CredentialsResult {
@@ -38,16 +70,17 @@ impl MountedCredentials {
                     .into(),
             ));
         };
+        let files = CredentialFiles::of(dir, &self.store);
         let required = |name: &str| {
-            read_credential(dir, name)?.ok_or_else(|| {
-                let path = dir.join(name);
+            read_credential(dir, &files.name(name))?.ok_or_else(|| {
+                let path = dir.join(files.name(name));
                 CredentialsError(format!("{} is missing or empty", path.display()))
             })
         };
         Ok(Arc::new(Credentials {
             access_key_id: required(KEY_ID)?,
             access_key_secret: required(KEY_SECRET)?,
-            security_token: read_credential(dir, TOKEN)?,
+            security_token: read_credential(dir, &files.name(TOKEN))?,
         }))
     }
 }
@@ -97,7 +130,8 @@ mod tests {
     #[test]
     fn new_credentials_are_used_and_errors_name_the_missing_file() {
         let dir = tempfile::tempdir().unwrap();
-        let credentials = || MountedCredentials::new(Some(dir.path().to_owned())).credentials();
+        let credentials =
+            || MountedCredentials::new(Some(dir.path().to_owned()), "s").credentials();
         assert!(credentials().unwrap_err().0.contains("accessKeyId is missing"));
         std::fs::write(dir.path().join(KEY_ID), "id\n").unwrap();
         assert!(credentials().unwrap_err().0.contains("accessKeySecret is missing"));
@@ -109,7 +143,7 @@ mod tests {
         let temporary = Credentials { security_token, ..Credentials::new("id", "two") };
         assert_eq!(*credentials().unwrap(), temporary);
         assert!(
-            MountedCredentials::new(None)
+            MountedCredentials::new(None, "s")
                 .credentials()
                 .unwrap_err()
                 .0

@@ -1,5 +1,7 @@
 //! Lists the backups in a table, without writing anything.
 
+use std::time::Duration;
+
 use futures::future::BoxFuture;
 
 use crate::frame::DamagedRow;
@@ -63,6 +65,26 @@ pub fn outline<'a>(
     retrier: &'a Retrier,
 ) -> BoxFuture<'a, Result<Option<Contents>, DamagedRow>> {
     Box::pin(async move { Ok(find_meta(store, retrier).await?.as_ref().map(outline_of)) })
+}
+
+/// For how long after its last write a backup would keep its history, with the `stated` retention
+/// and that of `replaced` backups.
+///
+/// # Errors
+/// If the metadata row is damaged.
+pub fn kept_history<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+    stated: Option<Duration>,
+    replaced: Duration,
+) -> BoxFuture<'a, Result<Duration, DamagedRow>> {
+    Box::pin(async move {
+        let Some(mut meta) = find_meta(store, retrier).await? else { return Ok(Duration::ZERO) };
+        let owner = meta.owner.cluster.clone();
+        meta.set_retentions(&owner, stated, replaced);
+        let rests = meta.history.periods.iter().map(|own| own.keep_ms.saturating_sub(own.age_ms));
+        Ok(Duration::from_millis(rests.fold(meta.history.retention_ms, u64::max)))
+    })
 }
 
 async fn find_meta(store: &dyn Store, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {

@@ -45,9 +45,9 @@ pub mod verify;
 mod witness;
 
 pub use client::tablestore_client;
-pub use credentials::read_credential;
+pub use credentials::{CredentialFiles, read_credential};
 pub use frame::{DamagedRow, Position, Totals};
-pub use inspect::{Backup, Contents, inspect, outline};
+pub use inspect::{Backup, Contents, inspect, kept_history, outline};
 pub use manage::{ManageError, delete_replaced, reinstate};
 pub use meta::{Activity, BlockObjects, Clocks, Cluster, Gap, Horizon, Owner, Target};
 pub use owner::foreign_table;

@@ -101,6 +101,9 @@ pub const ADOPTION: Feature = Feature { format: Format::V6, name: "The adoption 
 /// The lines of blocks, marks with several pieces, and the flushed lengths of open blocks.
 pub const PIECES: Feature = Feature { format: Format::V6, name: "The backup of open files" };
 
+/// The record and the steps of [`crate::backup::moves`].
+pub const BACKUP_MOVE: Feature = Feature { format: Format::V6, name: "A move of the backup" };
+
 /// The rows and rules of [`crate::tiers`].
 pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage policy WARM or COLD" };
 

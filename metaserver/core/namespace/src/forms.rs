@@ -6,6 +6,7 @@
 use metafs_format::{Feature, Form, FormError, form};
 
 use crate::acl::AclEntry;
+use crate::backup::moves::BackupMove;
 use crate::backup::{RestoreState, UploadProgress};
 use crate::block_backup::{BlockBackupOp, Era, FormerHome, Home, Line, Mark};
 use crate::blocks::block_ids::Jump;
@@ -14,10 +15,10 @@ use crate::command::{BlockOp, Command, Mutation, Op, RestoreAction};
 use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
-    ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BLOCK_BACKUP, BLOCK_FLOOR, DIFFERENCES,
-    GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE,
-    ROLLING_UPGRADE, RUNNING_TIME, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS,
-    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
+    DIFFERENCES, GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, PIECES,
+    RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS,
+    TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -64,6 +65,7 @@ form!(FileStatus {
 });
 form!(Command { 1 => op });
 form!(AclEntry);
+form!(BackupMove { 1 => left });
 form!(BackupSettings { 1 => s3, 2 => blocks since BLOCK_BACKUP });
 form!(BlockBackupSettings { 1 => s3, 2 => open_files_interval_seconds since OPEN_FILES_INTERVAL });
 form!(BlockPlace { 1 => s3 });
@@ -189,6 +191,7 @@ impl Form for Op {
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Adopt(_))) => Some(ADOPTION),
+            Op::Blocks(BlockOp::Backup(BlockBackupOp::Move { .. })) => Some(BACKUP_MOVE),
             Op::Blocks(BlockOp::Backup(
                 BlockBackupOp::SetPieces(_) | BlockBackupOp::RecordFlushed(_),
             )) => Some(PIECES),

@@ -56,6 +56,10 @@ pub struct BlockBackupStatus {
     pub former_bytes: u64,
     /// The first of the directories that have them.
     pub former_directories: Vec<String>,
+    /// The names of the eras that are, or once were, at another location, in hex.
+    pub former_eras: Vec<String>,
+    /// Set from a change of the location of either part, until the former one is deleted.
+    pub backup_move: Option<crate::backup_move::MoveStatus>,
     /// Set if no block is uploaded because `location` belongs to this other backup.
     pub location_owner: Option<String>,
     /// Objects that were deleted in this leader's term.

@@ -10,6 +10,7 @@
 
 pub mod archiving;
 mod backup;
+pub mod backup_move;
 mod block_backup;
 pub mod block_catalog;
 pub mod block_jobs;

@@ -4,6 +4,7 @@
 
 mod audit;
 mod backup;
+mod backup_move;
 mod block_backup;
 mod catalog;
 mod datanodes;
@@ -160,6 +161,8 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/halt", post(volume::halt))
         .route("/v1/backup", get(volume::stored_backup))
         .route("/v1/backup/verify", post(backup::verify))
+        .route("/v1/backup/check", post(backup_move::check))
+        .route("/v1/backup/former", delete(backup_move::delete_former))
         .route("/v1/backup/drain", put(block_backup::drain).delete(block_backup::drain))
         .route("/v1/settings", get(settings::get).put(settings::put))
         .route("/v1/format", put(format::put))

@@ -12,7 +12,7 @@ use metafs_namespace::settings::{BackupMode, is_part_of_backup};
 use metafs_namespace::{Op, Settings};
 use tokio::time::{Instant, timeout_at};
 
-use super::{AdminError, AdminState, parse};
+use super::{AdminError, AdminState, backup_move, parse};
 use crate::backup::{backup_status, check_target_time, prepare_opening};
 
 /// How long the answer waits for a resumed restore. It is below the timeout of `metactl`.
@@ -83,14 +83,18 @@ fn check_leaving(
     };
     Err(format!(
         "these settings end the block backup in {location}, but {cause}. With tiering off, wait until \
-         no block is only in the store. To leave the store anyway, first set backup.blocks.leaveStore \
-         to {location}"
+         no block is only in the store. To change the store, run `metactl backup move`. To leave \
+         the store anyway, first set backup.blocks.leaveStore to {location}"
     ))
 }
 
-/// `PUT /v1/settings`.
-pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
-    let stated: Settings = parse(&body)?;
+/// `PUT /v1/settings`. With `?move`, another location of the backup is checked, and starts a move.
+pub async fn put(
+    State(admin): State<AdminState>,
+    RawQuery(query): RawQuery,
+    body: Bytes,
+) -> Result<Json<Done>, AdminError> {
+    let mut stated: Settings = parse(&body)?;
     check(&stated)?;
     let node = admin.node()?;
     let has_restore = matches!(node.view(|view| view.restore_state()), Ok(Ok(Some(_))));
@@ -102,7 +106,11 @@ pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Do
         return Err(AdminError::new(ErrorCode::Unavailable, "the store cannot be read"));
     };
     let conflict = |message| AdminError::new(ErrorCode::Conflict, message);
-    if let Some(location) = node.settings().and_then(|present| present.store_left_by(&settings)) {
+    let moves = query.as_deref() == Some("move")
+        && backup_move::prepare(&admin, &settings, &mut stated).await?;
+    if !moves
+        && let Some(location) = node.settings().and_then(|present| present.store_left_by(&settings))
+    {
         node.read().await?;
         let blocks = backup_status(&admin.server, node).and_then(|status| status.blocks);
         let is_counted =

@@ -86,6 +86,8 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
     let home = shared.home.lock().clone();
     verification.error = verification.error.or(home.error);
     Some(BlockBackupStatus {
+        backup_move: super::move_status::move_status(server, node),
+        former_eras: super::move_status::former_eras(&recorded.eras),
         location_owner: home.original,
         former_bytes: home.leftovers.bytes,
         former_directories: home.leftovers.directories.into_iter().take(MAX_DIRECTORIES).collect(),

@@ -4,10 +4,12 @@
 //! ([`task`]), starts and stops it, connects it with Raft and the state machine, and reports its
 //! status.
 
+pub(crate) mod access;
 mod block_status;
 mod existing_backup;
 mod living_owner;
 mod metrics;
+mod move_status;
 mod opening;
 mod replica;
 mod restore;
@@ -178,8 +180,9 @@ fn announce(task: &Task, live: &LiveStatus, error: Option<&StoreError>) {
     });
     match task {
         Task::None | Task::Release(_) => {}
-        Task::FindExistingBackup(_) | Task::Upload(_) => {
+        Task::FindExistingBackup(backup) | Task::Upload(backup) => {
             live.upload.send_replace(UploadStatus { outage, ..UploadStatus::default() });
+            live.uploads_to.send_replace(backup.address());
             live.publisher.send_replace(Publisher::Upload);
         }
         Task::Restore(_) => {

@@ -24,6 +24,10 @@ pub struct LiveStatus {
     pub(crate) verify_requested: watch::Sender<bool>,
     /// Why the target time keeps a new cluster with mode AsyncUpload closed.
     pub(crate) unapplied_target: watch::Sender<Option<String>>,
+    /// The address of the backup that `upload` is about. It follows the settings with a delay.
+    pub uploads_to: watch::Sender<String>,
+    /// The fields that the namespace does not have.
+    pub backup_move: parking_lot::Mutex<metafs_admin_api::backup_move::MoveStatus>,
     /// The search for damage in the changes that a restored cluster still lacks.
     pub(crate) later_damage: BackgroundCheck<BackupSettings, Option<DamagedRow>>,
 }
@@ -36,6 +40,8 @@ impl Default for LiveStatus {
             publisher: watch::Sender::new(Publisher::None),
             verify_requested: watch::Sender::new(false),
             unapplied_target: watch::Sender::new(None),
+            uploads_to: watch::Sender::new(String::new()),
+            backup_move: Default::default(),
             later_damage: BackgroundCheck::default(),
         }
     }

@@ -9,8 +9,9 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
 use axum::{Extension, Json, Router};
+use metafs_admin_api::backup_move::TargetCheck;
 use metafs_admin_api::block_jobs::{JobResult, Task, WorkReply, WorkRequest};
-use metafs_admin_api::{Credentials, ErrorCode};
+use metafs_admin_api::{Credentials, Done, ErrorCode};
 use metafs_block_store::{ObjectServer, StoreProbe, Worker};
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
@@ -22,6 +23,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::catalog::RemoteCatalog;
 use crate::admin::{AdminError, Routine, parse};
+use crate::backup::access;
 use crate::state::certificates;
 use crate::state::peers::Peers;
 use crate::telemetry::health;
@@ -72,6 +74,7 @@ impl WorkerMetrics {
 pub(super) struct WorkerState {
     pub catalog: RemoteCatalog,
     pub peers: Arc<Peers>,
+    pub backup_credentials: Option<std::path::PathBuf>,
     pub worker: Worker,
     pub objects: ObjectServer,
     pub probe: StoreProbe,
@@ -106,6 +109,7 @@ impl WorkerState {
 pub(super) fn admin(state: Arc<WorkerState>) -> Router {
     Router::new()
         .route("/v1/blocks/work", post(work).layer(axum::middleware::map_response(routine)))
+        .route("/v1/backup/check", post(check_target))
         .route("/v1/credentials", get(credentials))
         .fallback(|| async {
             AdminError::new(ErrorCode::BadRequest, "this is a worker, not a server")
@@ -131,6 +135,13 @@ async fn work(State(state): Shared, body: Bytes) -> Result<Json<WorkReply>, Admi
     state.metrics.count(&request, &results);
     let (doubted, is_leaving) = (state.objects.take_doubts(), state.leaving.is_cancelled());
     Ok(Json(WorkReply { port: state.data_port, results, doubted, is_leaving }))
+}
+
+async fn check_target(State(state): Shared, body: Bytes) -> Result<Json<Done>, AdminError> {
+    let check: TargetCheck = parse(&body)?;
+    let result = access::check_target(&check, state.backup_credentials.clone(), false).await;
+    result.map_err(|error| AdminError::new(ErrorCode::Conflict, error.to_string()))?;
+    Ok(Json(Done::default()))
 }
 
 async fn credentials(State(state): Shared) -> Result<Json<Credentials>, AdminError> {

@@ -76,7 +76,7 @@ async fn serve(config: WorkerConfig, mut registry: Registry) -> anyhow::Result<(
     let (catalog, asking) = RemoteCatalog::new(peers.clone(), keyring, config.servers, own);
     tasks.spawn("the connection to the leader", asking);
 
-    let buckets = Arc::new(Buckets::new(config.backup_credentials));
+    let buckets = Arc::new(Buckets::new(config.backup_credentials.clone()));
     let objects = ObjectServer::new(buckets.clone());
     let port = WorkerPort {
         catalog: Arc::new(catalog.clone()),
@@ -95,6 +95,7 @@ async fn serve(config: WorkerConfig, mut registry: Registry) -> anyhow::Result<(
         catalog,
         peers,
         probe: StoreProbe::new(buckets.clone()),
+        backup_credentials: config.backup_credentials,
         store_problem: Default::default(),
         worker: Worker::new(buckets),
         objects,

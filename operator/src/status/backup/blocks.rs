@@ -123,6 +123,8 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     status.garbage_kept_by =
         Some(truncate(&blocks.garbage_kept_by.join("; "), 1000)).filter(|text| !text.is_empty());
     status.former_bytes = Some(int(blocks.former_bytes)).filter(|bytes| *bytes > 0);
+    let moving = blocks.backup_move.as_ref().and_then(|own| own.summary());
+    status.backup_move = moving.map(|text| truncate(&text, 1000));
     status.deleted_objects = Some(int(blocks.deleted_objects));
     status.workers = Some(int(blocks.workers));
     status.last_verified_time = blocks.verified_ms.and_then(time);
@@ -171,6 +173,7 @@ pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
         complete.time = all.time.and(time(0));
         complete.open_files_interval_seconds = all.open_files_interval_seconds;
     }
+    status.backup_move.iter_mut().for_each(|text| text.retain(|c| !c.is_ascii_digit()));
     let rare = [&mut status.borrowed_blocks, &mut status.damaged_blocks, &mut status.only_in_store];
     for count in rare.into_iter().flatten() {
         *count = count.signum();

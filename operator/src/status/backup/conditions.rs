@@ -158,12 +158,15 @@ fn no_leader() -> ConditionValue {
     ConditionValue::unknown("NoLeader", "No leader answers.")
 }
 
-/// Whether the pending spec does not affect the upload. Its location can change only while the mode
-/// is Disabled.
+/// Whether the pending spec does not affect the upload.
 fn keeps_uploading(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> bool {
     let uploads = |mode: TablestoreMode| mode == TablestoreMode::AsyncUpload;
+    // Servers of version 0.1.0 report no location.
+    let stays = |location: &str| location.is_empty() || location == inputs.backup.place();
     uploads(inputs.backup.settings.mode)
-        && reported.leader_backup().is_some_and(|backup| uploads(backup.mode))
+        && reported
+            .leader_backup()
+            .is_some_and(|backup| uploads(backup.mode) && stays(&backup.location))
 }
 
 /// Returns the upload, or why there is none.

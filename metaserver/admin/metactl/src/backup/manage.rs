@@ -9,8 +9,9 @@ use metafs_backup_stores::AnyStore;
 
 use super::contents::{await_heartbeat, has_owner, is_alive, read_outline};
 use super::locate::Located;
-use super::objects;
 use super::retry::retry;
+use super::{borrowers, objects};
+use crate::cluster_client::ConnectionOptions;
 use crate::progress::Progress;
 
 /// Options that select one backup.
@@ -18,13 +19,14 @@ use crate::progress::Progress;
 pub struct BackupSelector {
     /// Id of the cluster that the backup is of, from `metactl backup list`.
     cluster_id: String,
-    /// Continue even if the cluster that owns the backup is alive.
+    /// Continue even if the cluster that owns the backup is alive, or was lost during a move.
     #[arg(long)]
     owner_is_alive: bool,
 }
 
 /// Runs `metactl backup delete`.
 pub async fn delete(
+    connection: &ConnectionOptions,
     located: &Located,
     selector: &BackupSelector,
     with_blocks: bool,
@@ -53,6 +55,7 @@ pub async fn delete(
                 .await??;
         }
         Deletion::Table => {
+            borrowers::check(connection, located, &contents, selector.owner_is_alive).await?;
             check_owner_is_gone(store, &contents, selector).await?;
             // They go first, because only the backup knows where they are.
             if let Some(blocks) = &contents.blocks {

@@ -2,11 +2,13 @@
 //!
 //! Most commands call the store directly, because they are often needed when the cluster is gone.
 
+mod borrowers;
 mod contents;
 mod drain;
 mod list;
 mod locate;
 mod manage;
+mod moving;
 mod objects;
 mod on_leader;
 mod read;
@@ -68,6 +70,12 @@ enum Action {
         #[arg(long)]
         cancel: bool,
     },
+    /// Moves the backup of the namespace and of the blocks to another store, and waits for the end.
+    ///
+    /// All servers and workers check the store first. The leader continues if this command is
+    /// interrupted. Nothing is deleted before --delete-former. --credentials adds the keys in its
+    /// directory to those of this server, for the new store only.
+    Move(moving::Request),
     /// Deletes a backup permanently.
     Delete {
         #[command(flatten)]
@@ -131,12 +139,13 @@ pub async fn run(
                 drain::run(cluster).await?
             })
         }
+        Action::Move(request) => output.confirm(moving::run(connection, request, store).await?),
         Action::Delete { selector, with_blocks } => {
             let located = store.locate_one(&connection).await?;
             if with_blocks && located.is_of_cluster() {
-                objects::check_unused(&connection.connect()?).await?;
+                borrowers::check_unused(&connection.connect()?).await?;
             }
-            output.confirm(manage::delete(&located, &selector, with_blocks).await?)
+            output.confirm(manage::delete(&connection, &located, &selector, with_blocks).await?)
         }
         Action::Reinstate(selector) => {
             output.confirm(manage::put_back(&store.open(&connection).await?, &selector).await?)

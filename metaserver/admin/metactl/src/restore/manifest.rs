@@ -3,23 +3,29 @@
 use metafs_namespace::settings::BackupSettings;
 use serde_json::{Value, json};
 
+/// The name and the fields of the store in a section of the settings, as a manifest has them, and
+/// whether the store uses the pod's identity.
+pub fn store_fields(section: &Value) -> Option<(&'static str, Value, bool)> {
+    let mut stores = ["s3", "gcs", "azure", "tablestore"].into_iter();
+    let (kind, mut store) =
+        stores.find_map(|kind| Some((kind, section[kind].as_object()?.clone())))?;
+    let is_pod = store.remove("identity").is_some_and(|identity| identity == "Pod");
+    store.retain(|_, value| !matches!(value, Value::Null | Value::Bool(false)));
+    Some((kind, Value::Object(store), is_pod))
+}
+
 /// `resource` is for example `MetadataCluster default/demo`.
 pub fn to_restore(resource: &str, wanted: &BackupSettings) -> String {
     let intro = format!("the manifest of {resource} owns the settings, so nothing was changed");
-    let all = json!(wanted);
-    let mut stores = ["s3", "gcs", "azure", "tablestore"].into_iter();
-    let Some((kind, mut store)) =
-        stores.find_map(|kind| Some((kind, all[kind].as_object()?.clone())))
-    else {
+    let Some((kind, store, is_pod)) = store_fields(&json!(wanted)) else {
         return format!("{intro}. A manifest cannot name a directory: copy the backup to a bucket");
     };
     let mut section = json!({ "mode": "Recovery", "prefix": wanted.prefix });
-    match store.remove("identity").is_some_and(|identity| identity == "Pod") {
+    match is_pod {
         true => section["podIdentity"] = json!({}),
         false => section["credentialsSecret"] = json!({ "name": "SECRET" }),
     }
-    store.retain(|_, value| !matches!(value, Value::Null | Value::Bool(false)));
-    section[kind] = Value::Object(store);
+    section[kind] = store;
     if let Some(time) = &wanted.target_time {
         section["targetTime"] = json!(time);
     }

@@ -19,6 +19,8 @@ pub use self::offer::offer;
 use crate::backup::StoreOptions;
 use crate::cluster_client::ConnectionOptions;
 use crate::output::Output;
+pub use leader::persist;
+pub use manifest::store_fields;
 
 #[derive(Args, Debug)]
 pub struct Command {

@@ -94,7 +94,10 @@ impl ObjectBackup {
     }
 
     /// Probes the store, unless it has passed within `interval`.
-    async fn probe(&self, interval: Duration) -> Result<(), OperationError> {
+    ///
+    /// # Errors
+    /// If the store fails, or cannot fence a former owner.
+    pub async fn probe(&self, interval: Duration) -> Result<(), OperationError> {
         while self.probed.lock().is_none_or(|at| at.elapsed() >= interval) {
             probe::probe(&self.prefix, self.random.nonce() as u64).await?;
             if self.owed_probes.fetch_update(Relaxed, Relaxed, |owed| owed.checked_sub(1)).is_err()

@@ -5,6 +5,7 @@
 pub mod admission;
 mod backed_up_settings;
 mod inherited_blocks;
+pub mod moves;
 mod open_files_interval;
 mod ops;
 

@@ -385,6 +385,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         let (first, restore_started) = (self.settings.is_none(), self.restore_state()?.is_some());
         self.state.admission = self.state.admission.with(settings, first, restore_started);
         self.state.drain_started_ms.take_if(|_| settings.backup_mode().is_none());
+        self.record_move(settings)?;
         let former = self.settings.replace(Arc::new(settings.clone()));
         self.settings_changed = true;
         self.settle_settings()?;

@@ -17,6 +17,7 @@ pub use self::homes::{Adoption, FormerHome, Home, Likeness};
 pub use self::lines::{Coverage, Line, Prefix};
 pub use self::lookup::Lookup;
 pub use self::pieces::{MAX_PIECES, Piece, PieceList};
+use crate::backup::moves::MoveStep;
 use crate::blocks::Block;
 use crate::settings::{BackupSettings, BlockPlace};
 
@@ -81,6 +82,8 @@ pub enum BlockBackupOp {
     SetPieces(Vec<(Prefix, PieceList)>),
     /// Raises the flushed length of each block that is still open, and still has this line.
     RecordFlushed(Vec<Prefix>),
+    /// It fails unless the last move of the backup has started at this time.
+    Move { started_ms: i64, step: MoveStep },
 }
 
 /// The eras of a namespace, and what its settings say about them.

@@ -19,6 +19,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 marks.iter().try_for_each(|(of, list)| self.set_pieces(*of, list))?;
             }
             BlockBackupOp::RecordFlushed(lengths) => self.record_flushed(lengths)?,
+            BlockBackupOp::Move { started_ms, step } => self.advance_move(*started_ms, step)?,
             BlockBackupOp::ApplyTiers => self.apply_tiers()?,
             BlockBackupOp::SetDraining(false) => self.state.drain_started_ms = None,
             BlockBackupOp::SetDraining(true) => {

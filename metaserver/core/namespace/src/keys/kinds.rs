@@ -111,6 +111,8 @@ kinds! {
         RESTORE_KEY = b"\x00recovery", Cluster;
         /// Key of [`crate::backup::UploadProgress`].
         UPLOAD_KEY = b"\x00uploaded", Cluster;
+        /// Key of [`crate::backup::moves::BackupMove`].
+        BACKUP_MOVE_KEY = b"\x00backupmove", Cluster;
         /// Key of [`crate::blocks::BlockPool`].
         ///
         /// It is not in the checksum, but in exports and in the backup: DataNodes only serve a

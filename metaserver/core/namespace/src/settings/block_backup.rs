@@ -175,6 +175,15 @@ impl BackupSettings {
         [separate, shared].into_iter().find(|place| place.stores().next().is_some())
     }
 
+    /// The [`Location::credentials_name`] of each store.
+    pub fn credentials_names(&self) -> Vec<String> {
+        let blocks = self.block_place().and_then(|place| place.location().ok());
+        let stores = self.location().into_iter().chain(blocks);
+        let mut names = Vec::from_iter(stores.filter_map(|store| store.credentials_name()));
+        names.dedup();
+        names
+    }
+
     pub(super) fn check_blocks(&self) -> Result<(), String> {
         let Some(blocks) = &self.blocks else { return Ok(()) };
         if let Some(limit) = blocks.max_bytes_per_second.filter(|limit| *limit < MIN_BANDWIDTH) {

@@ -17,7 +17,7 @@ impl Hours {
     /// The largest valid number: 100 years.
     pub const MAX: u32 = 876_000;
 
-    pub(crate) fn at_least_ms(self, ms: u64) -> Self {
+    pub fn at_least_ms(self, ms: u64) -> Self {
         Self { ms: self.ms.max(ms) }
     }
 

@@ -5,6 +5,24 @@ use serde::{Deserialize, Serialize};
 
 /// Limit of a prefix: table names have up to 255 bytes, and the backup adds less than 32.
 const MAX_PREFIX: usize = 200;
+/// The key of a Secret has up to 253 characters, and the name of a file follows this one.
+const MAX_CREDENTIALS_NAME: usize = 220;
+
+/// The files that a directory of credentials can have, for all stores or for one.
+pub const CREDENTIAL_FILES: [&str; 12] = [
+    "accessKeyId",
+    "accessKeySecret",
+    "securityToken",
+    "secretAccessKey",
+    "sessionToken",
+    "AWS_ACCESS_KEY_ID",
+    "AWS_SECRET_ACCESS_KEY",
+    "AWS_SESSION_TOKEN",
+    "serviceAccountKey",
+    "accountKey",
+    "sasToken",
+    "ca.crt",
+];
 
 /// How the servers authenticate at an object store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,16 +170,35 @@ impl Location {
 }
 
 impl Location {
-    /// Tells the backup under a prefix from its copies, also in a bucket of the same name.
-    pub fn identify(&self, prefix: &str) -> String {
-        let endpoint = match self {
+    fn endpoint(&self) -> Option<&String> {
+        match self {
             Self::Tablestore(at) => Some(&at.endpoint),
             Self::S3(at) => at.endpoint.as_ref(),
             Self::Gcs(at) => at.endpoint.as_ref(),
             Self::Azure(at) => at.endpoint.as_ref(),
             Self::Directory(_) => None,
+        }
+    }
+
+    /// The start of the names of this store's own files of credentials, such as `bucket_host_9000`.
+    /// It is valid in the keys of a Secret. A directory needs none.
+    pub fn credentials_name(&self) -> Option<String> {
+        let (name, cloud) = match self {
+            Self::Tablestore(at) => (&at.instance, "tablestore"),
+            Self::S3(at) => (&at.bucket, "s3"),
+            Self::Gcs(at) => (&at.bucket, "gcs"),
+            Self::Azure(at) => (&at.container, at.account.as_str()),
+            Self::Directory(_) => return None,
         };
-        match endpoint {
+        let address = self.endpoint().and_then(|url| url.split_once("://"));
+        let host = address.map_or(cloud, |(_, host)| host.trim_end_matches('/'));
+        let plain = |c: char| if c.is_ascii_alphanumeric() || "-.".contains(c) { c } else { '_' };
+        Some(format!("{name}_{host}").chars().map(plain).take(MAX_CREDENTIALS_NAME).collect())
+    }
+
+    /// Tells the backup under a prefix from its copies, also in a bucket of the same name.
+    pub fn identify(&self, prefix: &str) -> String {
+        match self.endpoint() {
             Some(endpoint) => format!("{self}/{prefix} at {}", endpoint.trim_end_matches('/')),
             None => format!("{self}/{prefix}"),
         }

@@ -43,8 +43,8 @@ pub use former_backup::{
 pub use hours::Hours;
 pub use kept::{Keeps, KeptField, kept_fields};
 pub use location::{
-    AzureLocation, DirectoryLocation, GcsLocation, Identity, Location, S3Location,
-    TablestoreLocation,
+    AzureLocation, CREDENTIAL_FILES, DirectoryLocation, GcsLocation, Identity, Location,
+    S3Location, TablestoreLocation,
 };
 pub use proxy_user::ProxyUser;
 pub use row::{Absence, HdfsProperty, Row, Syntax};

@@ -1,14 +1,42 @@
 //! Calls about the backups of the namespace and of blocks.
 
+use std::time::Duration;
+
+use metafs_namespace::Settings;
 use reqwest::Method;
 
+use crate::backup_move::TargetCheck;
 use crate::block_catalog::{CatalogReply, CatalogRequest};
 use crate::block_jobs::{WorkReply, WorkRequest};
 use crate::client::limits::STREAM_TIMEOUT;
 use crate::client::{Client, ClientError};
 use crate::{Done, StoredBackup};
 
+/// Each is longer than the time that the called server gives to the stores.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(20);
+
 impl Client {
+    /// Like [`Self::put_settings`]. From format 6 on, another location of the backup starts a move.
+    ///
+    /// # Errors
+    /// Also if a server or a worker cannot use that location. Nothing has changed then.
+    pub async fn put_settings_with_move(&self, settings: &Settings) -> Result<Done, ClientError> {
+        let patient = Self { timeout: self.timeout.max(MOVE_TIMEOUT), ..self.clone() };
+        patient.call(Method::PUT, "/v1/settings?move", Some(settings)).await
+    }
+
+    /// Asks a server or a worker whether it can use the target of a move.
+    pub async fn check_target(&self, check: &TargetCheck) -> Result<Done, ClientError> {
+        let patient = Self { timeout: CHECK_TIMEOUT, ..self.clone() };
+        patient.call(Method::POST, "/v1/backup/check", Some(check)).await
+    }
+
+    /// Lets the leader delete what moves have left behind. The status has the result.
+    pub async fn delete_former_backups(&self) -> Result<Done, ClientError> {
+        self.call(Method::DELETE, "/v1/backup/former", None::<&()>).await
+    }
+
     /// Lets the server look for the complete backup in its store. It needs no leader.
     pub async fn stored_backup(&self) -> Result<Option<StoredBackup>, ClientError> {
         self.get_truncated("/v1/backup").await

@@ -1,0 +1,143 @@
+//! `metactl backup move` takes a backup to another store, and deletes only what nothing needs.
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use metafs_admin_api::Format;
+use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster};
+use metafs_e2e::minio::{BUCKET, Minio};
+use metafs_e2e::sample::answers;
+use metafs_e2e::sample::stages::{self, Stage, questions};
+use metafs_namespace::settings::{BackupMode, BackupSettings, DirectoryLocation, Hours, Location};
+
+use crate::samples::{one_server, sample};
+
+const DELETE: [&str; 3] = ["backup", "move", "--delete-former"];
+
+async fn backup_of(cluster: &Cluster) -> anyhow::Result<BackupSettings> {
+    cluster.server(cluster.leader().await?).admin().settings().await?.backup.context("no backup")
+}
+
+async fn set(cluster: &Cluster, backup: BackupSettings) -> anyhow::Result<()> {
+    let leader = cluster.server(cluster.leader().await?).admin();
+    let mut settings = leader.settings().await?;
+    (settings.generation, settings.backup) = (settings.generation + 1, Some(backup));
+    leader.put_settings(&settings).await?;
+    Ok(())
+}
+
+async fn give_up_history(cluster: &Cluster) -> anyhow::Result<()> {
+    let (mut backup, none) = (backup_of(cluster).await?, Some(Hours::whole(0)));
+    (backup.retention_hours, backup.replaced_backup_retention_hours) = (none, 0);
+    backup.blocks.iter_mut().for_each(|blocks| blocks.retention_hours = none);
+    set(cluster, backup).await
+}
+
+fn in_directory(path: &Path, prefix: &str) -> BackupSettings {
+    let store = Location::Directory(DirectoryLocation { path: path.display().to_string() });
+    BackupSettings::new(BackupMode::AsyncUpload, store, prefix.into())
+}
+
+fn files(path: &Path) -> usize {
+    std::fs::read_dir(path).map_or(usize::from(path.exists()), |all| {
+        all.flatten().map(|entry| files(&entry.path())).sum()
+    })
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_move_needs_the_new_key_on_all_servers_and_keeps_the_history_across_a_failover() {
+    with_cluster(Options { servers: 3, ..Options::default() }, TIMEOUT * 6, async |cluster| {
+        let (old, new) = tokio::try_join!(Minio::start(), Minio::start())?;
+        let name = new.location().credentials_name().context("no name")?;
+        let dirs = [0, 1, 2].map(|server| cluster.server(server).credentials_dir());
+        for dir in &dirs {
+            std::fs::create_dir_all(dir)?;
+            old.write_limited_credentials(dir, &["s3:*"]).await?;
+        }
+        let mut first = old.settings(BackupMode::AsyncUpload, "demo");
+        first.retention_hours = Some(Hours::whole(1));
+        set(cluster, first.clone()).await?;
+        cluster.client().create("/file", b"content", true).await?;
+        cluster.wait_for_backup(TIMEOUT).await?;
+
+        let [from, to] =
+            [&old, &new].map(|store| format!("s3://{BUCKET}/demo?endpoint={}", store.endpoint()));
+        for dir in &dirs {
+            cluster.metactl_fails(["backup", "move", &to], "nothing has changed").await?;
+            ensure!(backup_of(cluster).await? == first);
+            for file in ["accessKeyId", "accessKeySecret"] {
+                std::fs::copy(new.credentials().join(file), dir.join(format!("{name}.{file}")))?;
+            }
+        }
+        cluster.metactl_ok(["backup", "move", &to]).await?;
+        let leader = cluster.leader().await?;
+        cluster.server_mut(leader).kill().await?;
+        cluster.server_mut(leader).start()?;
+        cluster.wait_until_ready().await?;
+        let shown = cluster.metactl_ok(["backup", "move", &to]).await?;
+        ensure!(shown.contains("is verified") && shown.contains(&from), "{shown}");
+        cluster.wait_for_backup(TIMEOUT).await?;
+        cluster.metactl_fails(DELETE, "the history from before the move").await?;
+
+        let keys = dirs[0].display().to_string();
+        cluster.metactl_ok(["backup", "verify", &from, "--credentials", &keys]).await?;
+        give_up_history(cluster).await?;
+        ensure!(cluster.metactl_ok(DELETE).await?.contains("Deleted the backup"));
+        ensure!(cluster.metactl_ok(DELETE).await?.contains("No move"));
+        cluster
+            .metactl_fails(
+                ["backup", "delete", "any", "--store", &from, "--credentials", &keys],
+                "there is no backup",
+            )
+            .await?;
+        cluster.metactl_ok(["backup", "verify", &to, "--credentials", &keys]).await.map(drop)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_move_deletes_neither_another_address_of_its_store_nor_the_backup_of_another_cluster() {
+    let single = || Options { servers: 1, ..Options::default() };
+    with_cluster(single(), TIMEOUT * 6, async |cluster| {
+        let dir = tempfile::tempdir()?;
+        let url = |path: &str| dir.path().join(path).display().to_string();
+        std::os::unix::fs::symlink(dir.path(), url("alias"))?;
+        set(cluster, in_directory(dir.path(), "demo")).await?;
+        cluster.client().create("/file", b"content", true).await?;
+        cluster.wait_for_backup(TIMEOUT).await?;
+        cluster.metactl_ok(["backup", "move", &url("alias/demo")]).await?;
+        ensure!(cluster.metactl_ok(DELETE).await?.contains("that is the present store"));
+
+        cluster.metactl_ok(["backup", "move", &url("next")]).await?;
+        let other = Cluster::start(single()).await?;
+        other.metactl_ok(["restore", &url("demo")]).await?;
+        other.metactl_ok(["restore", "open", "--takeover"]).await?;
+        cluster.metactl_fails(["backup", "move", &url("demo")], "another cluster").await?;
+        ensure!(cluster.metactl_ok(DELETE).await?.contains("belongs to another cluster"));
+        other.metactl_ok(["backup", "verify", &url("demo")]).await.map(drop)
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn cold_files_move_without_datanodes_and_their_former_objects_stay_while_they_are_needed() {
+    let sample = sample(5);
+    with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 10, async |cluster| {
+        stages::continue_backup(cluster, &sample, true).await?;
+        cluster.wait_for_backup(TIMEOUT).await?;
+        let former = cluster.server(0).dir().join("copy").join(backup_of(cluster).await?.prefix);
+        let dir = tempfile::tempdir()?;
+        cluster
+            .metactl_ok(["backup", "move", &dir.path().join("next").display().to_string()])
+            .await?;
+        let before = files(&former);
+        cluster.metactl_fails(DELETE, "the history still needs").await?;
+        ensure!(before > 6 && files(&former) == before);
+        give_up_history(cluster).await?;
+        cluster.metactl_ok(DELETE).await?;
+        ensure!(files(&former) == 0);
+        let paths = questions::paths(cluster, Stage::Tiered).await?;
+        answers::ensure_same(&sample.record_of(Stage::Tiered)?.paths, &paths)
+    })
+    .await;
+}

@@ -1,0 +1,168 @@
+//! Runs `metactl backup move`. The leader does the work, so each form can be repeated.
+
+mod keys;
+mod plan;
+
+use std::time::Duration;
+
+use anyhow::{Context as _, bail, ensure};
+use clap::Args;
+use metafs_admin_api::ClientError;
+use metafs_namespace::features::BACKUP_MOVE;
+use metafs_namespace::settings::{BackupMode, Location};
+use metafs_types::backup_move::{FormerDeletion, MoveStatus};
+use tokio::time::sleep;
+
+use super::{Named, StoreOptions};
+use crate::cluster_client::{ClusterClient, ConnectionOptions};
+use crate::formation::settings_to_change;
+use crate::progress::Progress;
+use crate::restore::persist;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const NOT_RUNNING: &str = "only a backup with the mode AsyncUpload can move";
+
+#[derive(Args, Debug)]
+pub struct Request {
+    /// The new location, as for --store. Without it, the command follows a move that has started.
+    url: Option<String>,
+    /// A separate store for the blocks, without a prefix. Tablestore needs one.
+    #[arg(long, value_name = "URL")]
+    blocks: Option<String>,
+    /// Verify the present location again, and delete the former ones unless the history needs them.
+    #[arg(long, conflicts_with_all = ["url", "blocks"])]
+    delete_former: bool,
+}
+
+pub async fn run(
+    connection: ConnectionOptions,
+    request: Request,
+    store: StoreOptions,
+) -> anyhow::Result<String> {
+    let store = store.with_url(request.url)?;
+    let has_target = store != StoreOptions::default() || request.blocks.is_some();
+    ensure!(!(has_target && request.delete_former), "--delete-former takes no options of a store");
+    let target = has_target.then(|| store.name_one()).transpose()?;
+    let blocks = request.blocks.as_deref().map(plan::block_store).transpose()?;
+    let cluster = connection.clone().connect()?.with_all_members().await?;
+    let shown = Progress::new("waiting for the leader");
+    let work = async {
+        if request.delete_former {
+            return delete_former(&cluster, &shown).await;
+        }
+        if let Some(target) = &target {
+            start(&connection, &cluster, target, blocks, &shown).await?;
+        }
+        follow(&cluster, &shown).await
+    };
+    shown.during(work).await
+}
+
+async fn start(
+    connection: &ConnectionOptions,
+    cluster: &ClusterClient,
+    target: &Named,
+    blocks: Option<Location>,
+    shown: &Progress,
+) -> anyhow::Result<()> {
+    // The inner error is final, and the outer one may be that of an election.
+    let attempt = async || {
+        let (leader, client) = cluster.leader().await?;
+        let mut settings = settings_to_change(&leader, &client).await?;
+        let prepare = || {
+            leader.format_version.require(Some(BACKUP_MOVE))?;
+            let runs =
+                leader.backup.as_ref().is_some_and(|own| own.mode == BackupMode::AsyncUpload);
+            let present = settings.backup().filter(|_| runs).context(NOT_RUNNING)?;
+            let next = plan::moved(&present, target, blocks.clone())?;
+            if next.home().is_same(&present.home()) {
+                return Ok(None);
+            }
+            if let Some(resource) = &settings.roles_managed_by {
+                bail!("{}", plan::for_manifest(resource, &next));
+            }
+            anyhow::Ok(Some((keys::install(connection, target, &present, &next)?, next)))
+        };
+        let (added, next) = match prepare() {
+            Ok(Some(prepared)) => prepared,
+            other => return Ok(other.map(drop)),
+        };
+        (settings.tablestore, settings.backup) = (None, Some(next));
+        settings.generation += 1;
+        shown.set("waiting until all servers and workers have checked the new store".into());
+        let result = client.put_settings_with_move(&settings).await;
+        let answer = result.as_ref().err().and_then(ClientError::api_error);
+        if answer.is_some_and(|own| own.code == metafs_admin_api::ErrorCode::Conflict) {
+            keys::remove(&added);
+        }
+        result?;
+        anyhow::Ok(Ok(()))
+    };
+    persist("the leader to accept the move", shown, attempt).await?
+}
+
+/// Returns the leader's term, the location of the backup, and the move. It shows the wait.
+async fn look(
+    cluster: &ClusterClient,
+    shown: &Progress,
+) -> anyhow::Result<(u64, String, Option<MoveStatus>)> {
+    loop {
+        let (leader, _) = persist("a leader", shown, async || cluster.leader().await).await?;
+        leader.format_version.require(Some(BACKUP_MOVE))?;
+        let backup = leader.backup.filter(|own| own.mode == BackupMode::AsyncUpload);
+        let backup = backup.context(NOT_RUNNING)?;
+        if let Some(blocks) = backup.blocks {
+            let awaited = blocks.backup_move.as_ref().and_then(|own| own.waits_for.as_deref());
+            shown.set(format!("waiting for {}", awaited.unwrap_or("the leader")));
+            return Ok((leader.term, backup.location, blocks.backup_move));
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn follow(cluster: &ClusterClient, shown: &Progress) -> anyhow::Result<String> {
+    loop {
+        let (_, location, status) = look(cluster, shown).await?;
+        let Some(status) = status.filter(|own| !own.former.is_empty()) else {
+            return Ok(format!("The backup is in {location}, and no move is under way.\n"));
+        };
+        if status.copied {
+            return Ok(format!(
+                "The backup has moved to {location}, and is verified.\nThe history from before the \
+                 move stays in {}.\n\
+                 When it has expired, run `metactl backup move --delete-former`.\n",
+                status.former.join(" and ")
+            ));
+        }
+        ensure!(
+            status.problem.is_none(),
+            "the move makes no progress. The leader keeps trying, and you can repeat this command. \
+             It is {}",
+            status.summary().unwrap_or_default()
+        );
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn delete_former(cluster: &ClusterClient, shown: &Progress) -> anyhow::Result<String> {
+    let mut asked = None;
+    loop {
+        let (term, _, status) = look(cluster, shown).await?;
+        // A request ends with the term of its leader.
+        match status.and_then(|own| own.deletion).filter(|_| asked == Some(term)) {
+            None => {
+                let ask =
+                    async || anyhow::Ok(cluster.leader().await?.1.delete_former_backups().await?);
+                persist("the leader to accept the deletion", shown, ask).await?;
+                asked = Some(term);
+            }
+            Some(FormerDeletion::Running) => {}
+            Some(FormerDeletion::Failed(reason)) => bail!("{reason}"),
+            Some(FormerDeletion::Done(lines)) if lines.is_empty() => {
+                return Ok("No move of this cluster has left anything to delete.\n".into());
+            }
+            Some(FormerDeletion::Done(lines)) => return Ok(lines.join("\n") + "\n"),
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,189 @@
+//! Requests of a move to stores that the upload does not use. Unlike the upload, they give up.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, Error, anyhow, ensure};
+use bytes::Bytes;
+use metafs_admin_api::backup_move::TargetCheck;
+use metafs_backup::objects::Requests;
+use metafs_backup::{Contents, Outage, Random, Retrier, StoreError, outline};
+use metafs_backup_stores::{AnyStore, Bucket, Stores};
+use metafs_namespace::settings::{BackupSettings, BlockPlace, Location};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+/// The time of one server or worker for its check of a target.
+pub const CHECK_TIME: Duration = Duration::from_secs(6);
+/// For so long, a check repeats a request after a temporary error.
+pub const CHECK_RETRY_TIME: Duration = Duration::from_secs(3);
+
+pub struct Access {
+    credentials: Option<PathBuf>,
+    retry_time: Duration,
+    pub retrier: Retrier,
+    outage: watch::Receiver<Option<Outage>>,
+}
+
+impl Access {
+    /// A temporary error counts once it has lasted for `retry_time`.
+    pub fn new(credentials: Option<PathBuf>, retry_time: Duration) -> Self {
+        let (publish, outage) = watch::channel(None);
+        let retrier = Retrier::new(Random::default(), move |now| drop(publish.send_replace(now)));
+        Self { credentials, retry_time, retrier, outage }
+    }
+
+    /// Runs an operation that uses [`Self::retrier`].
+    pub async fn run<T>(&self, operation: impl Future<Output = T>) -> Result<T, StoreError> {
+        self.retrier.record_success();
+        tokio::select! {
+            biased;
+            value = operation => Ok(value),
+            error = self.failure() => Err(error),
+        }
+    }
+
+    async fn failure(&self) -> StoreError {
+        let mut worked = Instant::now();
+        loop {
+            sleep(Duration::from_millis(50)).await;
+            let outage = self.outage.borrow().clone();
+            match outage {
+                None => worked = Instant::now(),
+                Some(now) if now.kind.is_temporary() && worked.elapsed() < self.retry_time => {}
+                Some(now) => return now.kind.error(now.message),
+            }
+        }
+    }
+
+    pub fn store(&self, backup: &BackupSettings) -> Result<AnyStore, StoreError> {
+        super::store(backup, self.credentials.clone())
+    }
+
+    pub async fn contents(&self, backup: &BackupSettings) -> anyhow::Result<Option<Contents>> {
+        let store = self.store(backup)?;
+        Ok(self.run(outline(store.rows(), &self.retrier)).await??)
+    }
+
+    pub fn bucket(&self, place: &BlockPlace) -> anyhow::Result<Arc<dyn Bucket>> {
+        let location = place.location().map_err(Error::msg)?;
+        let bucket = Stores::connect(&location, self.credentials.clone())?.bucket();
+        bucket.with_context(|| format!("{location} is no bucket"))
+    }
+
+    pub fn requests(&self, place: &BlockPlace) -> anyhow::Result<Requests> {
+        Ok(Requests::new(self.bucket(place)?).retrying(self.retry_time))
+    }
+
+    fn marker(&self, place: &BlockPlace, directory: &str, number: u64) -> anyhow::Result<Marker> {
+        let name = format!("{}/{directory}/marker-{number:016x}", place.prefix);
+        let location = place.location().map_err(Error::msg)?;
+        Ok(Marker { requests: self.requests(place)?, location, name })
+    }
+
+    /// A marker in the store of the namespace; `None` for Tablestore.
+    pub fn namespace_marker(
+        &self,
+        backup: &BackupSettings,
+        number: u64,
+    ) -> anyhow::Result<Option<Marker>> {
+        let place = BackupSettings { blocks: None, ..backup.clone() }.block_place();
+        place.map(|place| self.marker(&place, "probe", number)).transpose()
+    }
+
+    /// A marker for each part that a server uses. A separate worker uses only the blocks.
+    pub fn markers(
+        &self,
+        backup: &BackupSettings,
+        number: u64,
+        is_server: bool,
+    ) -> anyhow::Result<Vec<Marker>> {
+        let place = backup.block_place().filter(|_| backup.includes_blocks());
+        let blocks = place.map(|place| self.marker(&place, "blocks", number)).transpose()?;
+        let namespace = self.namespace_marker(backup, number)?.filter(|_| is_server);
+        Ok(namespace.into_iter().chain(blocks).collect())
+    }
+}
+
+/// A small object with a random name.
+pub struct Marker {
+    requests: Requests,
+    location: Location,
+    name: String,
+}
+
+impl Marker {
+    pub async fn put(&self) -> anyhow::Result<()> {
+        let text = Bytes::from_static(b"metafs checks this store. This object can be deleted.\n");
+        self.requests
+            .put(&self.name, text)
+            .await
+            .map_err(|error| explain(&self.location, error.into()))
+    }
+
+    pub async fn exists(&self) -> anyhow::Result<bool> {
+        let value = self.requests.get(&self.name).await;
+        Ok(value.map_err(|error| explain(&self.location, error.into()))?.is_some())
+    }
+
+    /// A backup works without the right to delete.
+    pub async fn delete(&self) {
+        if let Err(error) = self.requests.delete(std::slice::from_ref(&self.name)).await {
+            tracing::debug!(%error, "cannot delete a marker");
+        }
+    }
+}
+
+/// Whether other credentials may help.
+pub fn is_denied(error: &StoreError) -> bool {
+    use metafs_admin_api::Problem::{CredentialsMissing, CredentialsRefused, PermissionDenied};
+    matches!(error.kind.problem(), CredentialsMissing | CredentialsRefused | PermissionDenied)
+}
+
+/// Adds to a denied request how a store gets credentials of its own.
+pub fn explain(location: &Location, error: Error) -> Error {
+    let example = match location {
+        Location::Gcs(_) => "serviceAccountKey",
+        Location::Azure(_) => "accountKey",
+        _ => "accessKeyId",
+    };
+    match location.credentials_name() {
+        Some(name) if error.downcast_ref::<StoreError>().is_some_and(is_denied) => anyhow!(
+            "{error}. If this store has its own key, add its files to the credentials with names \
+             such as {name}.{example}"
+        ),
+        _ => error,
+    }
+}
+
+/// Checks that this process sees the leader's markers in the target of a move, and can write there.
+pub async fn check_target(
+    check: &TargetCheck,
+    credentials: Option<PathBuf>,
+    is_server: bool,
+) -> anyhow::Result<()> {
+    let (access, target) = (Access::new(credentials, CHECK_RETRY_TIME), &check.target);
+    target.check().map_err(Error::msg)?;
+    let steps = async {
+        for marker in access.markers(target, check.marker, is_server)? {
+            let is_shared = marker.exists().await?;
+            ensure!(
+                is_shared,
+                "{} does not show what the leader has written there",
+                marker.location
+            );
+        }
+        let number = Random::default().nonce() as u64;
+        for marker in access.markers(target, number, is_server)? {
+            marker.put().await?;
+            marker.delete().await;
+        }
+        if is_server {
+            let location = target.location().map_err(Error::msg)?;
+            access.contents(target).await.map_err(|error| explain(&location, error))?;
+        }
+        anyhow::Ok(())
+    };
+    timeout(CHECK_TIME, steps).await.context("the store does not answer")?
+}
