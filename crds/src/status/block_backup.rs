@@ -101,6 +101,15 @@ pub struct BlockBackupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_verified_time: Option<Time>,
 
+    /// The check that follows damage in the backup, or a requested full read, with its progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running_check: Option<String>,
+
+    /// Approximate size in bytes of all that the stores hold for the cluster: the namespace, its
+    /// history, the objects of blocks with their garbage, and the objects in former stores.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored_bytes: Option<i64>,
+
     /// The current error of the store, of a transfer from or to a DataNode, or of a deletion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
@@ -109,6 +118,10 @@ pub struct BlockBackupStatus {
     /// are pending. Drained: the backup contains the whole namespace and every byte of its files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain: Option<String>,
+
+    /// What the drain waits for, with the paths of some files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drain_waits_for: Option<String>,
 }
 
 /// The complete time of the backup.

@@ -132,7 +132,15 @@ impl LastDrain<'_> {
         );
         let (previous, reference) = (resource.status.as_ref(), resource.object_ref(&()));
         let (generation, now) = (resource.meta().generation.unwrap_or_default(), Timestamp::now());
-        let status = status::stalled(generation, "WaitingForDrain", message, previous, now);
+        let mut status = status::stalled(generation, "WaitingForDrain", message, previous, now);
+        let reported = self.leader().and_then(|leader| leader.backup.as_ref()?.blocks.as_ref());
+        if let Some((shown, reported)) = status.backup.as_mut().zip(reported) {
+            let mut blocks = status::backup::blocks::fields(reported);
+            // These blocks stay guarded while a new leader counts.
+            blocks.only_in_store =
+                blocks.only_in_store.or(shown.blocks.as_ref().and_then(|last| last.only_in_store));
+            shown.blocks = Some(blocks);
+        }
         let status = status::columns::add(status, self.leader().map(Status::restrictions));
         let (namespace, name) = (cluster.namespace.clone(), cluster.name.clone());
         let labels = &ClusterLabels { namespace, name };

@@ -241,7 +241,7 @@ impl TriggerState {
             blocks: blocks.map(|blocks| BlocksTriggerState {
                 enabled: blocks.enabled,
                 delay: BlockDelay::of(blocks),
-                is_damaged: blocks.damaged_blocks > 0,
+                is_damaged: blocks.is_damaged(),
                 complete: blocks
                     .complete
                     .as_ref()

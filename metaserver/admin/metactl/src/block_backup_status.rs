@@ -39,6 +39,7 @@ fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
             "not backed up, because the store belongs to another backup".to_owned()
         }
         _ if blocks.damaged_blocks > 0 => "the block backup is damaged".to_owned(),
+        _ if blocks.checking_damage => "in doubt, because damage was found".to_owned(),
         Some(problem) => format!("failing for {} s ({:?})", problem.seconds, problem.kind),
         None if blocks.counting => "not checked yet".to_owned(),
         None if blocks.complete.as_ref().is_some_and(CompleteStatus::is_behind) => {
@@ -121,6 +122,16 @@ fn figures(blocks: &BlockBackupStatus) -> String {
     };
     let held =
         (complete.held_blocks > 0).then(|| amount(complete.held_blocks, complete.held_bytes));
+    let stored = blocks.stored_bytes.map(|all| {
+        let parts = [
+            ("namespace", blocks.namespace_bytes),
+            ("its history", blocks.history_bytes),
+            ("objects", blocks.object_bytes),
+            ("former stores", blocks.former_bytes),
+        ];
+        let parts = parts.map(|(name, bytes)| format!("{name} {}", HumanBytes(bytes)));
+        format!("{} ({})", HumanBytes(all), parts.join(", "))
+    });
     let lines = [
         ("The next complete time waits for", complete.awaited()),
         ("Held for the complete time", held),
@@ -136,6 +147,11 @@ fn figures(blocks: &BlockBackupStatus) -> String {
         ("Separate workers", if_any(blocks.workers)),
         ("Objects", uses_store.then(|| blocks.location.clone())),
         ("Objects verified", if_on(verified)),
+        ("Running check", blocks.running_check()),
+        ("All objects read", blocks.fully_read_ms.map(format_time)),
+        ("Blocks of deleted files whose object is lost", if_any(blocks.lost_deleted_blocks)),
+        ("Blocks of the history whose object is lost", if_any(blocks.lost_history_blocks)),
+        ("Size in the store", stored),
         ("Objects that only a retention keeps", garbage),
         ("They are kept because", listed(&blocks.garbage_kept_by)),
         ("Move of the backup", blocks.backup_move.as_ref().and_then(|own| own.summary())),
@@ -145,6 +161,7 @@ fn figures(blocks: &BlockBackupStatus) -> String {
         ("Problem of the objects' store", blocks.problem.as_ref().map(describe)),
         ("Problem of transfers", blocks.transfer_problem.as_ref().map(describe)),
         ("Drain", drain),
+        ("The drain waits for", listed(&blocks.drain_waits_for)),
     ];
     lines.into_iter().filter_map(|(name, value)| Some(format!("{name}: {}\n", value?))).collect()
 }

@@ -76,6 +76,10 @@ pub struct UploadStatus {
     /// Changes in the journal that a restore has to replay.
     pub journal_changes: u64,
     pub counters: UploadCounters,
+    /// About how many bytes the latest base backup occupies with its journal, and the next one.
+    pub latest_bytes: u64,
+    /// Likewise for the history and the replaced backups.
+    pub history_bytes: u64,
     /// The times that can be restored, if a history is kept.
     pub window: Option<RestoreWindow>,
     /// The last stated retention of the history, in ms.

@@ -20,6 +20,11 @@ const SUMS: u64 = 1 + 5 + 16 + 4;
 const VERSION: u8 = 1;
 const END_DIGITS: usize = 20;
 
+/// About the size of so many objects, which together have so many bytes of blocks.
+pub fn stored_size(objects: u64, bytes: u64) -> u64 {
+    bytes.saturating_add(bytes / FRAME * HASH).saturating_add(objects * (SUMS + 2 * HASH))
+}
+
 /// The object of one piece of a block in one era.
 #[derive(Clone, Debug)]
 pub struct Layout {

@@ -121,7 +121,7 @@ impl Shelf {
         Layout::new(self.era, piece)
     }
 
-    fn whole(&self, name: &str) -> String {
+    pub(crate) fn whole(&self, name: &str) -> String {
         format!("{}{name}", self.path)
     }
 

@@ -345,3 +345,31 @@ async fn a_check_copies_what_an_adopted_copy_lacks_once_the_original_answers() {
     fs::rename(&away, store.dir.path()).unwrap();
     assert_eq!(worker.run(&catalog, &request).await, [JobResult::Stored(Mark::of(&row.block, 1))]);
 }
+
+#[tokio::test]
+async fn an_inventory_reports_only_what_a_restore_cannot_read_and_was_not_reported_before() {
+    use metafs_backup::verify::marks::{LATEST, MarkedBlock, Summary};
+
+    let store = Store::new();
+    let mut summary = Summary { eras: vec![store.eras.all.clone()], ..Summary::default() };
+    (summary.objects.place, summary.objects.eras) = (store.eras.all[0].place.clone(), vec![10]);
+    let mut marks = Vec::new();
+    for (id, until_ms) in [(1, LATEST), (257, LATEST), (2, 50), (3, 60), (4, 70)] {
+        marks.push(MarkedBlock { row: store.put(id, 10).await, period: 0, until_ms });
+    }
+    for name in ["01/257-7-10", "03/3-7-10", "04/4-7-10"] {
+        fs::remove_file(store.path(name)).unwrap();
+    }
+    fs::write(store.path("02/2-7-10"), [0; 52]).unwrap();
+    // A longer piece stands in for block 3, and the loss of block 4 is known.
+    store.put(3, 20).await;
+    marks[4].row.mark.as_mut().unwrap().is_damaged = true;
+    for (reads, lost) in [(false, vec![(257, LATEST)]), (true, vec![(2, 50), (257, LATEST)])] {
+        let mut all = crate::inventory::Comparison::new(store.buckets.clone(), &summary, None);
+        for marked in &marks {
+            all.compare(marked.clone(), reads).await.unwrap();
+        }
+        all.settle(0).await.unwrap();
+        assert_eq!((all.tally.skipped, Vec::from_iter(all.tally.lost)), (1, lost));
+    }
+}

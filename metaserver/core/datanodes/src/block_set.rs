@@ -68,6 +68,10 @@ impl BlockSet {
         }
     }
 
+    pub fn last(&self) -> Option<u64> {
+        self.words.last_key_value().map(|(index, word)| index * 64 + u64::from(word.ilog2()))
+    }
+
     /// Returns the ids from `first` on, in order.
     pub fn from(&self, first: u64) -> impl Iterator<Item = u64> {
         let ids = |(&index, &word): (&u64, &u64)| {

@@ -36,6 +36,8 @@ pub struct BackupFacts {
     pub is_fenced: bool,
     /// The leader has not verified the store, so it cannot tell whether workers see the same one.
     pub is_unverified: bool,
+    /// Either part of the backup is damaged, or the checks after damage have not ended.
+    pub has_known_damage: bool,
     /// The leader has not found out yet whether the cluster may open an era at its place.
     pub opens_no_era: bool,
     /// The next step gets, or earlier ones got, all changes of blocks up to this log index.
@@ -57,6 +59,8 @@ pub struct BackupReport {
     pub has_backlog: bool,
     /// Objects that are in doubt wait for their check.
     pub has_doubts: bool,
+    /// The ids of a few damaged blocks, and of a few that wait for their upload.
+    pub examples: [Vec<u64>; 2],
 }
 
 #[derive(Debug, Default)]
@@ -75,6 +79,8 @@ pub(crate) struct JobBoard {
     pub absent: BlockSet,
     /// What a worker has found of those, and of open blocks whose DataNodes are gone, if anything.
     pub beginnings: BTreeMap<u64, Prefix>,
+    /// See [`crate::Datanodes::take_damage`].
+    pub has_new_damage: bool,
     /// Blocks whose objects exist, but are archived.
     pub archived: BlockSet,
     /// Blocks that were uploaded again because of that.

@@ -78,12 +78,35 @@ pub struct BlockBackupStatus {
     pub verified_ms: Option<i64>,
     /// A verification runs, or was requested.
     pub verifying: bool,
+    /// Damage was found in either part of the backup, and the checks that follow have not ended.
+    pub checking_damage: bool,
+    /// How far the read of all objects is, if one runs.
+    pub full_read_percent: Option<u8>,
+    /// When the last one ended, in ms since the epoch.
+    pub fully_read_ms: Option<i64>,
+    /// Blocks of deleted files that undelete keeps, with neither an intact object nor a replica.
+    pub lost_deleted_blocks: u64,
+    /// Blocks of earlier restorable states without an intact object. It counts up to about 1,000.
+    pub lost_history_blocks: u64,
+    /// Restores to times before this one may lack them. It is only set if a history is kept.
+    pub history_damaged_until_ms: Option<i64>,
+    /// About all bytes that the stores hold for the cluster: the next three and `former_bytes`.
+    /// `None`: a part is not counted yet.
+    pub stored_bytes: Option<u64>,
+    /// The latest base backup with its journal, and one that is being written.
+    pub namespace_bytes: u64,
+    /// Earlier base backups with their journals, and replaced backups.
+    pub history_bytes: u64,
+    /// All objects of blocks, with the garbage.
+    pub object_bytes: u64,
     /// An error of the store.
     pub problem: Option<ProblemReport>,
     /// Why blocks cannot be read from DataNodes, or written to them.
     pub transfer_problem: Option<ProblemReport>,
     /// Set from the start of a drain until it is cancelled. Clients cannot write meanwhile.
     pub drain: Option<DrainState>,
+    /// What the drain waits for, with the paths of some files. For people.
+    pub drain_waits_for: Vec<String>,
 }
 
 /// A file or a directory with a storage policy of its own.
@@ -102,6 +125,22 @@ pub enum DrainState {
     Draining,
     /// The backup contains the whole namespace, and every byte of its files.
     Drained,
+}
+
+impl BlockBackupStatus {
+    /// Whether objects that a restore needs are damaged, or may be.
+    pub fn is_damaged(&self) -> bool {
+        self.damaged_blocks > 0 || self.checking_damage || self.history_damaged_until_ms.is_some()
+    }
+
+    /// Names the check that goes beyond an ordinary verification, if one runs.
+    pub fn running_check(&self) -> Option<String> {
+        let cause = if self.checking_damage { " after damage" } else { "" };
+        match self.full_read_percent {
+            Some(percent) => Some(format!("a full read of the objects{cause} ({percent}%)")),
+            None => self.checking_damage.then(|| format!("a listing and a larger sample{cause}")),
+        }
+    }
 }
 
 impl BackupStatus {

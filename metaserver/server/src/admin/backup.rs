@@ -1,15 +1,18 @@
 //! Starts a verification of the backup.
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use metafs_admin_api::{Done, ErrorCode, UploadPhase};
 use metafs_namespace::settings::BackupMode;
 
 use super::{AdminError, AdminState};
 use crate::backup::backup_status;
 
-/// `POST /v1/backup/verify`.
-pub async fn verify(State(admin): State<AdminState>) -> Result<Json<Done>, AdminError> {
+/// `POST /v1/backup/verify`. With `?full`, all objects of blocks are read.
+pub async fn verify(
+    State(admin): State<AdminState>,
+    RawQuery(query): RawQuery,
+) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
     node.read().await?;
     let phase = backup_status(&admin.server, node)
@@ -21,6 +24,13 @@ pub async fn verify(State(admin): State<AdminState>) -> Result<Json<Done>, Admin
             admin.server.block_backup().request_verification();
             admin.server.datanodes().request_replacement();
             admin.server.block_backup().garbage.lock().is_requested = true;
+            if node.view(|view| view.uploads_blocks()).flatten().unwrap_or(false) {
+                let mut findings = admin.server.backup_findings();
+                findings.checks.is_history_due = true;
+                if query.as_deref() == Some("full") {
+                    findings.checks.request_any_read();
+                }
+            }
             return Ok(Json(Done::default()));
         }
         Some(UploadPhase::Starting | UploadPhase::TakingOver) => {

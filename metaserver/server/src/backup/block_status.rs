@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use metafs_admin_api::{BlockBackupStatus, DrainState, ProblemReport, TieredTree, UploadPhase};
 use metafs_backup::StoreError;
+use metafs_backup::status::percent;
 use metafs_datanodes::BackupReport;
 use metafs_frontend::CommittedView;
 use metafs_namespace::block_backup::Eras;
@@ -85,7 +86,7 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
     let GarbageReport { counts, error, .. } = shared.garbage.lock().clone();
     let home = shared.home.lock().clone();
     verification.error = verification.error.or(home.error);
-    Some(BlockBackupStatus {
+    let status = BlockBackupStatus {
         backup_move: super::move_status::move_status(server, node),
         former_eras: super::move_status::former_eras(&recorded.eras),
         location_owner: home.original,
@@ -103,7 +104,42 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
         deleted_objects: counts.deleted,
         deletion_problem: error.map(|error| describe(error, Instant::now())),
         ..combine(&recorded, report, verification, Instant::now())
-    })
+    };
+    Some(with_findings(server, &recorded, status))
+}
+
+/// It must read the findings last, or it could miss the damage that a verification has repaired.
+fn with_findings(
+    server: &ServerState,
+    recorded: &Recorded,
+    mut status: BlockBackupStatus,
+) -> BlockBackupStatus {
+    if status.drain == Some(DrainState::Draining) {
+        status.drain_waits_for.clone_from(&server.block_backup().drain_waits.lock());
+    }
+    let upload = server.backup().upload().unwrap_or_default();
+    let findings = server.backup_findings();
+    let has_objects = recorded.eras.own().next().is_some();
+    let objects = if has_objects { findings.object_bytes } else { Some(0) };
+    (status.namespace_bytes, status.history_bytes) = (upload.latest_bytes, upload.history_bytes);
+    status.object_bytes = objects.unwrap_or(0);
+    let others = upload.latest_bytes + upload.history_bytes + status.former_bytes;
+    status.stored_bytes = objects.filter(|_| upload.latest_bytes > 0).map(|bytes| bytes + others);
+    if !recorded.has_datanodes || !(recorded.is_enabled || findings.is_watched) {
+        return status;
+    }
+    let checks = &findings.checks;
+    status.verifying |= checks.has_work();
+    status.checking_damage = checks.is_alarmed;
+    status.full_read_percent =
+        checks.read.map(|read| percent(read.done, read.extent.unwrap_or_default().0));
+    status.fully_read_ms = checks.last_read.map(|(_, time_ms)| time_ms);
+    let kept_ms = upload.window.map(|window| window.earliest_ms);
+    let from_ms = kept_ms.or(upload.blocks.map(|objects| objects.from_ms)).unwrap_or(0);
+    let lost = checks.lost_history.values().copied().filter(|until_ms| *until_ms > from_ms);
+    status.lost_history_blocks = lost.clone().count() as u64;
+    status.history_damaged_until_ms = lost.max().filter(|_| upload.history_ms > 0);
+    status
 }
 
 fn garbage_kept_by(server: &ServerState, node: &Replica) -> Vec<String> {
@@ -183,6 +219,7 @@ mod tests {
                 has_backlog: false,
                 is_probing: false,
                 has_doubts: false,
+                examples: Default::default(),
             };
             let mut verification = Verification { verified_ms: Some(1), ..Default::default() };
             edit(&mut report, &mut verification);

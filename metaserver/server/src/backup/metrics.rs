@@ -59,8 +59,11 @@ fn encode_history(
         )?;
         gauge(
             "metafs_backup_damaged",
-            "1 if the last verification found damage in the backup",
-            f64::from(verification.damage.is_some()),
+            "1 from damage in the backup until it is repaired, and the checks after it have ended",
+            f64::from(
+                verification.damage.is_some()
+                    || status.blocks.as_ref().is_some_and(BlockBackupStatus::is_damaged),
+            ),
         )?;
     }
     if let Some(window) = status.window {
@@ -94,6 +97,14 @@ fn encode_blocks(
     encoder: &mut DescriptorEncoder<'_>,
     blocks: &BlockBackupStatus,
 ) -> Result<(), std::fmt::Error> {
+    if let Some(bytes) = blocks.stored_bytes {
+        encode_metric(
+            encoder,
+            "metafs_backup_stored_bytes",
+            "All bytes that the stores hold for the cluster, with history and garbage",
+            &ConstGauge::new(bytes as f64),
+        )?;
+    }
     let complete = blocks.complete.clone().unwrap_or_default();
     for (name, help, value) in [
         (

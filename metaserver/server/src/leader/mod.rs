@@ -41,6 +41,7 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     spawn(tasks, &member, block_backup::Drain::default);
     spawn(tasks, &member, block_backup::Garbage::default);
     spawn(tasks, &member, || backup_move::Mover);
+    spawn(tasks, &member, block_backup::LedgerKeeper::default);
     spawn(tasks, &member, block_backup::Homes::default);
     spawn(tasks, &member, || block_backup::Tiers);
     tasks.spawn("the sweep of replicas", block_manager::sweep(server.datanodes().clone()));

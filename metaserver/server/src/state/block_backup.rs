@@ -36,10 +36,14 @@ pub(crate) struct BlockBackup {
     /// Notified after each step of the block manager, which may have made jobs.
     pub planned: Notify,
     pub verification: Mutex<Verification>,
+    /// Lock it before `verification`. See also [`ServerState::backup_findings`].
+    pub findings: Mutex<super::backup_checks::Findings>,
     pub garbage: Mutex<GarbageReport>,
     pub home: Mutex<HomeReport>,
     /// The term in which a drain has become complete, and the start of that drain.
     pub drained: Mutex<Option<(u64, i64)>>,
+    /// What the drain waits for.
+    pub drain_waits: Mutex<Vec<String>>,
 }
 
 /// What the leader knows about the presence of the objects.
@@ -105,9 +109,11 @@ impl BlockBackup {
             backend: OnceLock::new(),
             planned: Notify::new(),
             verification: Mutex::default(),
+            findings: Mutex::default(),
             garbage: Mutex::default(),
             home: Mutex::default(),
             drained: Mutex::default(),
+            drain_waits: Mutex::default(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod announced_workers;
 mod background_check;
+pub(crate) mod backup_checks;
 pub(crate) mod block_backup;
 pub(crate) mod block_ids;
 pub(crate) mod certificates;

@@ -128,6 +128,10 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     status.deleted_objects = Some(int(blocks.deleted_objects));
     status.workers = Some(int(blocks.workers));
     status.last_verified_time = blocks.verified_ms.and_then(time);
+    status.running_check = blocks.running_check();
+    status.stored_bytes = blocks.stored_bytes.map(int);
+    status.drain_waits_for =
+        Some(truncate(&blocks.drain_waits_for.join("; "), 2000)).filter(|text| !text.is_empty());
     status.problem = problem.map(|problem| truncate(&problem.message, 1000));
     status.drain = blocks.drain.map(|state| match state {
         DrainState::Draining => "Draining".into(),
@@ -178,5 +182,7 @@ pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
     for count in rare.into_iter().flatten() {
         *count = count.signum();
     }
+    status.stored_bytes = None;
+    status.running_check.iter_mut().chain(&mut status.drain_waits_for).for_each(String::clear);
     status.problem.iter_mut().for_each(String::clear);
 }

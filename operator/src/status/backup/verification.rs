@@ -49,6 +49,11 @@ pub fn condition(
         );
         return ConditionValue::new(false, DAMAGED, message);
     }
+    if reported.blocks().is_some_and(|blocks| blocks.is_damaged()) {
+        let message = "Damage was found, and the leader is checking the rest of the backup, or the \
+                       history has lost objects of blocks. See status.health.";
+        return ConditionValue::new(false, DAMAGED, message);
+    }
     match (persistent(problem.as_ref()), last_success_ms, interval_ms) {
         (Some(problem), ..) => {
             let message = format!("The verification cannot read the backup: {}", problem.message);

@@ -140,18 +140,26 @@ fn remaining(backup: &BackupStatus) -> String {
         Some((phase, _)) => Some(format!("the backup is in phase {phase:?}")),
         None => Some(format!("no upload runs, and the mode is {:?}", backup.mode)),
     };
-    let parts = [
-        Some("draining".to_owned()),
+    // A leader of 0.3.0 names nothing itself.
+    let counts = [
         blocks.counting.then(|| "the leader checks the blocks".to_owned()),
         (blocks.open_files > 0).then(|| counted(blocks.open_files, "open file")),
         waiting(&blocks),
         (blocks.damaged_blocks > 0).then(|| counted(blocks.damaged_blocks, "damaged object")),
         namespace,
+    ];
+    let mut parts = vec!["draining".to_owned()];
+    match blocks.drain_waits_for.as_slice() {
+        [] => parts.extend(counts.into_iter().flatten()),
+        named => parts.push(format!("waiting for {}", named.join("; "))),
+    }
+    let problems = [
         upload.and_then(|upload| upload.problem.as_ref()).map(describe),
         blocks.problem.as_ref().map(describe),
         blocks.transfer_problem.as_ref().map(describe),
     ];
-    Vec::from_iter(parts.into_iter().flatten()).join("; ")
+    parts.extend(problems.into_iter().flatten());
+    parts.join("; ")
 }
 
 #[cfg(test)]

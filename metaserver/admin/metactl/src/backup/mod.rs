@@ -14,10 +14,12 @@ mod on_leader;
 mod read;
 mod restorable;
 mod retry;
+mod verify_objects;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use metafs_block_store::inventory::Depth;
 
 use crate::cluster_client::ConnectionOptions;
 use crate::output::Output;
@@ -39,14 +41,20 @@ enum Action {
     },
     /// Reads a whole backup with its history, and compares it with its checksums.
     ///
-    /// It needs only read access, and does not disturb the cluster that writes the backup. Only
-    /// --on-leader also verifies the objects of the block backup.
+    /// It needs only read access, and does not disturb the cluster that writes the backup. It lists
+    /// the objects of all blocks, also of deleted files and of the history, and reads a sample.
     Verify {
         /// The backup, as for --store. The default is that of the cluster.
         url: Option<String>,
         /// Let the leader verify its backup, and wait. It records the result, and repairs damage.
         #[arg(long)]
         on_leader: bool,
+        /// Read every object of the block backup, instead of a sample.
+        #[arg(long)]
+        full: bool,
+        /// Leave the objects of blocks out, for example without access to their store.
+        #[arg(long, conflicts_with_all = ["on_leader", "full"])]
+        namespace_only: bool,
         #[command(flatten)]
         scratch: Scratch,
     },
@@ -112,16 +120,18 @@ pub async fn run(
         Action::List { wide, .. } => {
             list::run(&store.locate(&connection).await?, wide, output).await
         }
-        Action::Verify { on_leader: true, .. } => {
+        Action::Verify { on_leader: true, full, .. } => {
             anyhow::ensure!(
                 store == StoreOptions::default(),
                 "--on-leader takes no options of a store: the leader verifies its own backup"
             );
-            on_leader::verify(&connection.connect()?, output).await
+            on_leader::verify(&connection.connect()?, full, output).await
         }
-        Action::Verify { on_leader: false, scratch, .. } => {
-            let store = store.open(&connection).await?;
-            read::verify(&store, scratch.directory(&connection)?, output).await
+        Action::Verify { on_leader: false, full, namespace_only, scratch, .. } => {
+            let located = store.locate_one(&connection).await?;
+            let depth = if full { Depth::Full { from: 0 } } else { verify_objects::SAMPLE };
+            let depth = (!namespace_only).then_some(depth);
+            read::verify(&located, scratch.directory(&connection)?, depth, output).await
         }
         Action::Export { file, at, scratch } => {
             let store = store.open(&connection).await?;

@@ -65,7 +65,7 @@ pub async fn delete(located: &Located, objects: &BlockObjects) -> anyhow::Result
     .await
 }
 
-fn identity_of(location: &mut Location) -> Option<&mut Identity> {
+pub fn identity_of(location: &mut Location) -> Option<&mut Identity> {
     match location {
         Location::S3(at) => Some(&mut at.identity),
         Location::Gcs(at) => Some(&mut at.identity),

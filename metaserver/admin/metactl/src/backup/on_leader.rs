@@ -20,14 +20,15 @@ const TIMEOUT_S: u64 = 20;
 const CHANGED: &str = "the leader or its settings have changed; try again";
 
 /// Asks the leader for a verification, and waits for its result.
-pub async fn verify(cluster: &ClusterClient, output: Output) -> anyhow::Result<String> {
+pub async fn verify(cluster: &ClusterClient, full: bool, output: Output) -> anyhow::Result<String> {
     let (status, leader) = cluster.leader().await?;
     let blocks_before =
-        status.backup.as_ref().and_then(|backup| backup.blocks.as_ref()?.verified_ms);
-    let repaired_before =
-        status.backup.as_ref().and_then(|backup| Some(backup.blocks.as_ref()?.repaired_blocks));
+        status.backup.as_ref().and_then(|backup| backup.blocks.clone()).unwrap_or_default();
     let before = status.backup.and_then(|backup| backup.verification).unwrap_or_default();
-    leader.verify_backup().await?;
+    match full {
+        true => leader.verify_backup_fully().await?,
+        false => leader.verify_backup().await?,
+    };
     let (progress, started) = (Progress::new("waiting for the leader"), Instant::now());
     let wait = async {
         loop {
@@ -57,20 +58,28 @@ pub async fn verify(cluster: &ClusterClient, output: Output) -> anyhow::Result<S
         }
         _ => {
             progress.set("the leader verifies the objects of blocks".into());
-            let blocks = progress.during(await_objects(&leader, status.term)).await?;
-            let repaired = blocks.repaired_blocks.saturating_sub(repaired_before.unwrap_or(0));
+            let blocks = progress.during(await_objects(&leader, status.term, &progress)).await?;
+            let repaired = blocks.repaired_blocks.saturating_sub(blocks_before.repaired_blocks);
             if repaired > 0 {
                 eprintln!(
                     "warning: missing or changed objects that were uploaded again: {repaired}. \
                      Check the lifecycle rules of the store, and who can write to it."
                 );
             }
-            report(&blocks, blocks_before, output)
+            let has_verified = blocks.verified_ms != blocks_before.verified_ms;
+            if full && has_verified && blocks.fully_read_ms == blocks_before.fully_read_ms {
+                bail!("the leader has read only a sample: upgrade it, or omit --on-leader");
+            }
+            report(&blocks, &blocks_before, output)
         }
     }
 }
 
-async fn await_objects(leader: &Client, term: u64) -> anyhow::Result<BlockBackupStatus> {
+async fn await_objects(
+    leader: &Client,
+    term: u64,
+    progress: &Progress,
+) -> anyhow::Result<BlockBackupStatus> {
     let started = Instant::now();
     loop {
         let status = leader.status().await?;
@@ -78,7 +87,14 @@ async fn await_objects(leader: &Client, term: u64) -> anyhow::Result<BlockBackup
         let backup = status.backup.filter(|_| still_leads).context(CHANGED)?;
         let blocks = backup.blocks.unwrap_or_default();
         if has_ended(&blocks, started.elapsed().as_secs())? {
+            // Damaged objects make the leader verify the namespace again.
+            if let Some(damage) = backup.verification.and_then(|last| last.damage) {
+                bail!("the backup is damaged: {}", damage.message);
+            }
             return Ok(blocks);
+        }
+        if let Some(check) = blocks.running_check() {
+            progress.set(format!("waiting for {check}"));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -99,23 +115,30 @@ fn has_ended(blocks: &BlockBackupStatus, waited_s: u64) -> anyhow::Result<bool> 
 /// The result for a backup whose namespace is intact.
 fn report(
     blocks: &BlockBackupStatus,
-    before_ms: Option<i64>,
+    before: &BlockBackupStatus,
     output: Output,
 ) -> anyhow::Result<String> {
-    if blocks.damaged_blocks > 0 {
-        let damage =
-            format!("{} with a missing or changed object", counted(blocks.damaged_blocks, "block"));
-        print!("{}", output.show(&json!({ "intact": false, "damage": [damage] }), String::new())?);
-        bail!(
-            "the backup is damaged: {damage}. The leader uploads those again that have a replica"
-        );
+    let kinds = [
+        (blocks.damaged_blocks, "", "The leader uploads those again that have a replica"),
+        (blocks.lost_deleted_blocks, " of deleted files", "Undelete cannot bring those back"),
+        (blocks.lost_history_blocks, " of the history", "Restores to earlier times lack those"),
+    ];
+    let (mut damage, mut sentences) = (Vec::new(), Vec::new());
+    for (count, whose, result) in kinds.into_iter().filter(|(count, ..)| *count > 0) {
+        let what = format!("{}{whose} with a missing or changed object", counted(count, "block"));
+        sentences.push(format!("{what}. {result}"));
+        damage.push(what);
     }
-    let has_verified = blocks.verified_ms.is_some() && blocks.verified_ms != before_ms;
+    if !damage.is_empty() {
+        print!("{}", output.show(&json!({ "intact": false, "damage": damage }), String::new())?);
+        bail!("the backup is damaged: {}", sentences.join(". "));
+    }
+    let has_verified = blocks.verified_ms.is_some() && blocks.verified_ms != before.verified_ms;
     let objects = match (has_verified, blocks.enabled) {
-        (true, _) => {
-            "The objects of blocks were listed, and a sample was read. Any that were missing or \
-             changed were uploaded again, except those of deleted files without a replica.\n"
+        (true, _) if blocks.fully_read_ms != before.fully_read_ms => {
+            "All objects of blocks were read.\n"
         }
+        (true, _) => "The objects of blocks were listed, and a sample was read.\n",
         (false, true) => "No objects of blocks were checked.\n",
         (false, false) => "",
     };
@@ -166,9 +189,19 @@ mod tests {
             ..ended.clone()
         };
         has_ended(&held_up, TIMEOUT_S).unwrap_err();
-        assert!(report(&ended, Some(1), Output::Table).unwrap().contains("a sample was read"));
-        let damaged = BlockBackupStatus { damaged_blocks: 1, ..ended };
-        report(&damaged, Some(1), Output::Table).unwrap_err();
+        assert!(
+            report(&ended, &Default::default(), Output::Table)
+                .unwrap()
+                .contains("a sample was read")
+        );
+        for (damaged, text) in [
+            (BlockBackupStatus { damaged_blocks: 1, ..ended.clone() }, "1 block with"),
+            (BlockBackupStatus { lost_deleted_blocks: 1, ..ended.clone() }, "of deleted files"),
+            (BlockBackupStatus { lost_history_blocks: 1, ..ended.clone() }, "of the history"),
+        ] {
+            let error = report(&damaged, &ended, Output::Table).unwrap_err();
+            assert!(error.to_string().contains(text), "{error}");
+        }
     }
 
     #[test]

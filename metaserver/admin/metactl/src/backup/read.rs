@@ -3,17 +3,20 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, bail};
 use clap::Args;
 use indicatif::HumanBytes;
 use metafs_backup::verify::{self, Damage, ReadError, Reading, Verified};
 use metafs_backup::{Retrier, last_good_ms};
 use metafs_backup_stores::AnyStore;
+use metafs_block_store::inventory::Depth;
 use metafs_types::{Backup, moment};
 use serde_json::{Value, json};
 
+use super::locate::Located;
 use super::restorable::Restorable;
 use super::retry::retry;
+use super::verify_objects;
 use crate::cluster_client::ConnectionOptions;
 use crate::export::Destination;
 use crate::output::Output;
@@ -37,10 +40,18 @@ impl Scratch {
     }
 }
 
-pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyhow::Result<String> {
+/// Without a `depth`, it leaves the objects of blocks out.
+pub async fn verify(
+    located: &Located,
+    scratch: PathBuf,
+    depth: Option<Depth>,
+    output: Output,
+) -> anyhow::Result<String> {
+    let store = &located.open()?;
     let result = retry(store, async |retrier, progress| {
         let progress = |percent| progress.set(format!("verified {percent}% of {store}"));
-        let result = verify::verify(store.rows(), retrier, &Reading::new(scratch, &progress)).await;
+        let result =
+            verify::verify(store.rows(), retrier, &Reading::new(scratch.clone(), &progress)).await;
         with_last_good_time(store, retrier, result).await
     });
     let result = result.await.context("the backup was not verified")?;
@@ -50,6 +61,17 @@ pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyho
         print!("{}", output.show(&value, String::new())?);
     }
     let verified = result.with_context(|| store.to_string())?;
+    let tally = match depth {
+        Some(depth) => verify_objects::check(located, scratch, depth).await,
+        None => Ok(None),
+    };
+    let tally = tally.context("the objects of blocks were not verified (see --namespace-only)")?;
+    let damage = tally.as_ref().map(verify_objects::damage).unwrap_or_default();
+    if !damage.is_empty() {
+        let value = json!({ "location": store.to_string(), "intact": false, "damage": damage });
+        print!("{}", output.show(&value, String::new())?);
+        bail!("{store}: the backup is damaged: {}", damage.join("; "));
+    }
     let Verified { backup, window, base_backups, bytes, known_damage, .. } = &verified;
     let gaps =
         retry(store, async |retrier, _| verify::gaps(store.rows(), retrier, *window).await).await?;
@@ -64,11 +86,25 @@ pub async fn verify(store: &AnyStore, scratch: PathBuf, output: Output) -> anyho
     if *known_damage > 0 {
         let _ = writeln!(text, "Older base backups with known damage, not read: {known_damage}");
     }
-    text.push_str(
-        "Not checked: the contents of blocks. --on-leader verifies a block backup too.\n",
-    );
+    let of_blocks: String = match &tally {
+        Some(tally) => verify_objects::describe(tally),
+        None if depth.is_some() => {
+            "Not checked: the contents of blocks, which have no backup here.\n".into()
+        }
+        None => "Not checked: the contents of blocks.\n".into(),
+    };
+    text.push_str(&of_blocks);
     let mut value = to_json(store, &verified);
-    value["blocksVerified"] = json!(false);
+    value["blocksVerified"] = json!(tally.is_some());
+    if let Some(tally) = &tally {
+        value["blocks"] = json!({
+            "objects": tally.objects,
+            "objectsRead": tally.read_objects,
+            "bytesRead": tally.read_bytes,
+            "notUploadedBlocks": tally.unmarked,
+            "skippedBlocks": tally.skipped,
+        });
+    }
     value["gaps"] = json!(restorable.gaps);
     output.show(&value, text)
 }

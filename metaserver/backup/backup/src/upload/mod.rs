@@ -8,6 +8,7 @@
 //! - [`base_backup`] writes all rows to a base backup, if there is none or the journal is too long.
 //! - [`heartbeat`] writes heartbeats into the metadata row.
 //! - [`lost_batches`] checks that the store still has the batches of each heartbeat.
+//! - [`size`] counts the bytes in the store.
 //! - [`verification`] reads the backup from time to time, and has it replaced if it is damaged.
 
 mod base_backup;
@@ -19,6 +20,7 @@ mod journal;
 mod lag;
 mod lost_batches;
 mod session;
+mod size;
 mod snapshot_reader;
 mod takeover;
 mod verification;
@@ -372,6 +374,7 @@ async fn run_session(
         never = heartbeat::save_progress(&session) => never,
         ended = Box::pin(lost_batches::run(&session)) => ended,
         ended = Box::pin(verification::run(&session)) => ended,
+        never = Box::pin(size::run(&session)) => never,
     };
     let Err(end) = ended;
     if let SessionEnd::Lost(damage) = &end {

@@ -7,6 +7,7 @@
 //! The caller's [`Retrier`] repeats and reports failed requests. To cancel, drop the future.
 
 mod error;
+pub mod marks;
 mod merge;
 mod reader;
 

@@ -141,7 +141,7 @@ fn batch_keys((epoch, first, last): (u64, u64, u64)) -> impl Iterator<Item = Key
     (first..=last).map(move |batch| Key::journal(epoch, batch))
 }
 
-async fn compute<T: Send + 'static>(
+pub(super) async fn compute<T: Send + 'static>(
     is_tiny: bool,
     work: impl FnOnce() -> Result<T, Stop> + Send + 'static,
 ) -> Result<T, Stop> {

@@ -44,6 +44,10 @@ pub struct Counts {
     pub next_index: Option<u64>,
     /// By all passes.
     pub deleted: u64,
+    /// The size of all objects that the pass has listed, if it was a search.
+    pub listed_bytes: u64,
+    /// The size of those that it has deleted.
+    pub freed_bytes: u64,
 }
 
 #[derive(Debug, Default)]
@@ -88,6 +92,10 @@ impl Collector {
         }
         result
     }
+}
+
+fn size(objects: &[Piece]) -> u64 {
+    objects.iter().map(|object| crate::stored_size(1, object.length())).sum()
 }
 
 /// A pass over one era.
@@ -137,6 +145,9 @@ impl Pass<'_> {
                 false => (listed.by_ref().take(PAGE).map(|(object, _)| object).collect(), None),
             };
             let has_more = if self.searches { after.is_some() } else { objects.len() == PAGE };
+            if self.searches {
+                self.collector.counts.lock().listed_bytes += size(&objects);
+            }
             if !objects.is_empty() {
                 let (unneeded, index) = self.namespace.unneeded(self.shelf.era, objects).await?;
                 let due = next.sort_in(former, unneeded, index, self.horizon);
@@ -144,6 +155,7 @@ impl Pass<'_> {
                     Vec::from_iter(due.iter().map(|object| self.shelf.layout(*object).name));
                 self.shelf.delete(names).await?;
                 self.collector.counts.lock().deleted += due.len() as u64;
+                self.collector.counts.lock().freed_bytes += size(&due);
             }
             if !has_more {
                 return Ok(next);

@@ -86,3 +86,11 @@ async fn a_damaged_list_deletes_nothing_and_a_long_one_is_deleted_whole() {
     assert_eq!(pass(&shelves, State(12, &[]), (1, 11), false).await, (0, 2001));
     assert!(!list.exists());
 }
+
+#[tokio::test]
+async fn a_search_counts_the_bytes_that_it_lists_and_frees() {
+    let ((_root, shelves), collector) = (store([0, 256, 512]), Collector::default());
+    let horizon = Horizon { lineage: 1, index: 10 };
+    collector.pass(&shelves, &State(10, &[0]), horizon, true).await.unwrap();
+    assert_eq!((collector.counts().listed_bytes, collector.counts().freed_bytes), (156, 104));
+}

@@ -134,6 +134,20 @@ impl Datanodes {
         self.with_board(doubt).is_some()
     }
 
+    /// Returns whether blocks are damaged. If it `takes` the news, it also returns whether an
+    /// intact block has become damaged since the last such call, even if it is repaired by now.
+    pub fn take_damage(&self, takes: bool) -> (bool, bool) {
+        let (is_damaged, is_new) =
+            self.state.read().leadership.as_ref().map_or((false, false), |own| {
+                let is_damaged = own.board.report.iter().any(|last| last.status.damaged_blocks > 0);
+                (is_damaged, takes && own.board.has_new_damage)
+            });
+        if is_new {
+            self.with_board(|board| board.has_new_damage = false);
+        }
+        (is_damaged, is_new)
+    }
+
     /// Lets archived objects be uploaded once more, if repeated archiving has stopped that.
     pub fn request_replacement(&self) {
         self.with_board(|board| board.is_replacement_requested = true);

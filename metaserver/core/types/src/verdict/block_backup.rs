@@ -9,6 +9,15 @@ pub(super) fn check(blocks: &BlockBackupStatus, is_read_only: bool, found: &mut 
     if blocks.damaged_blocks > 0 {
         let text = format!("{} a missing or changed object.", have(blocks.damaged_blocks));
         found.add(Reason::BackupDamaged, text);
+    } else if blocks.checking_damage {
+        let text = "Damage was found in the backup, and the leader is checking the rest of it.";
+        found.add(Reason::BackupDamaged, text);
+    } else if let Some(until_ms) = blocks.history_damaged_until_ms {
+        let time = crate::moment::show(until_ms);
+        let text = format!(
+            "Objects of blocks are lost, so a restore to a time before {time} may lack files."
+        );
+        found.add(Reason::BackupDamaged, text);
     }
     if blocks.lacks_store && !is_read_only {
         let text = "The restored block backup has no store, because its bucket belongs to another \

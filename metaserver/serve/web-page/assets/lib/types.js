@@ -56,6 +56,8 @@
  *   loadingBlocks: number, evictingBlocks: number, tiering: boolean, tieredTreeCount: number,
  *   tieringPaused?: boolean, complete?: CompleteStatus | null,
  *   garbageObjects: number, garbageBytes: number, workers: number,
+ *   storedBytes?: number | null, checkingDamage?: boolean, fullReadPercent?: number | null,
+ *   historyDamagedUntilMs?: number | null,
  *   garbageKeptBy?: string[], formerBytes?: number,
  *   problem: {message: string} | null,
  *   transferProblem: {message: string} | null}} BlockBackupStatus */

@@ -60,10 +60,12 @@ export function backupCard(backup, hasDatanodes) {
   const { phase, synced, lagMs, lagEntries, checkpointTimeMs, backfill, problem } = backup.upload;
   const { verification } = backup;
   const doubt = synced ? (problem ? "Failing" : contentsDoubt(blocks)) : (PHASES[phase] ?? phase);
+  const lacksObjects =
+    blocks?.damagedBlocks || blocks?.checkingDamage || blocks?.historyDamagedUntilMs;
   const state = doubt ? badge("warning", doubt) : badge("good", "Up to date");
   return card(
     "Backup",
-    verification?.damage || blocks?.damagedBlocks ? badge("critical", "Damaged") : state,
+    verification?.damage || lacksObjects ? badge("critical", "Damaged") : state,
     facts(
       ...place(backup),
       !backup.window && checkpointTimeMs > 0 && ["Last change", time(checkpointTimeMs)],

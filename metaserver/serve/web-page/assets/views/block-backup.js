@@ -54,11 +54,13 @@ export function contentsFacts(blocks) {
   return [
     ...(blocks.complete ? completeFacts(blocks.complete) : []),
     (enabled || onlyInStore > 0) && !!location && ["Objects of blocks", location],
+    !!blocks.storedBytes && ["Size in the store", bytes(blocks.storedBytes)],
     enabled && ["Waiting for upload", waiting],
     enabled && waitingBlocks > 0 && ["Longest wait", duration(blocks.lagMs / 1000)],
     enabled && ["Files being written", count(blocks.openFiles)],
     enabled && ["Uploaded in this term", amount(blocks.uploadedBlocks, blocks.uploadedBytes)],
     enabled && ["Objects verified", verified + (blocks.verifying ? " · verifying now" : "")],
+    typeof blocks.fullReadPercent === "number" && ["Full read", `${blocks.fullReadPercent}%`],
     onlyInStore > 0 && ["Only in the store", counted(onlyInStore, "block")],
     loadingBlocks > 0 && ["Waiting for a replica", counted(loadingBlocks, "block")],
     (tiering || trees > 0) && ["WARM and COLD", `${counted(trees, "tree")}, tiering is ${state}`],
@@ -76,5 +78,6 @@ export function contentsFacts(blocks) {
 export const contentsNotes = (blocks) => [
   blocks?.problem && note(`The store of the blocks has an error: ${blocks.problem.message}`),
   blocks?.transferProblem && note(`Transfers of blocks fail: ${blocks.transferProblem.message}`),
+  blocks?.checkingDamage && note("Damage was found, so the leader checks the rest of the backup."),
   blocks?.drain && note(`${blocks.drain}. Clients cannot write until the drain is cancelled.`),
 ];

@@ -34,6 +34,12 @@ impl Move<'_> {
     pub(super) async fn verify(&self) -> anyhow::Result<u64> {
         let server = &self.member.server;
         let verified_ms = |status: BackupStatus| status.verification?.last_success_ms;
+        // A changed object outside a sample would lose its last good copy with the former store.
+        if let Some(index) = self.record.copied_index.filter(|_| self.backup.includes_blocks()) {
+            let mut findings = server.backup_findings();
+            findings.checks.request_any_read();
+            findings.checks.request_read(index);
+        }
         loop {
             let before = verified_ms(self.settle(0).await?);
             server.backup().verify_requested.send_replace(true);

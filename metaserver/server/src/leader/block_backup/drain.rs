@@ -3,18 +3,22 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use metafs_admin_api::UploadPhase;
+use metafs_admin_api::{BackupStatus, UploadPhase};
 use metafs_datanodes::Datanodes;
 use metafs_namespace::block_backup::BlockBackupOp;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::{Op, Rows, RowsError, View};
 
-use super::INTERVAL;
+use super::drain_waits::{MAX_NAMED, Paths, waits};
+use super::{INTERVAL, sweep};
 use crate::backup::backup_status;
 use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 
 /// Limit of files in one command.
 const MAX_FILES: usize = 1000;
+/// Limit of the verifications that confirm a repair of the namespace ahead of the schedule.
+/// Each one that fails costs a base backup.
+const MAX_CONFIRMATIONS: u32 = 2;
 
 #[derive(Default)]
 pub(in crate::leader) struct Drain {
@@ -23,6 +27,7 @@ pub(in crate::leader) struct Drain {
     closed: Option<u64>,
     /// A log index at which all blocks had their marks too.
     marked: Option<u64>,
+    confirmations: u32,
 }
 
 impl Duty for Drain {
@@ -33,45 +38,99 @@ impl Duty for Drain {
         let shared = member.server.block_backup();
         if started_ms != self.started_ms {
             *self = Self { started_ms, ..Self::default() };
+            shared.drain_waits.lock().clear();
         }
         let Some(started_ms) = started_ms else { return Ok(IDLE_PAUSE) };
+        let mut open = BTreeSet::new();
         if self.closed.is_none() {
-            self.closed = close_files(member).await?;
+            let index;
+            (open, index) = close_files(member).await?;
+            self.closed = open.is_empty().then_some(index);
             if self.closed.is_some() {
                 // The disks are about to go, so the last verification is too old.
                 shared.request_verification();
+                member.server.backup().verify_requested.send_replace(true);
                 member.server.datanodes().request_replacement();
             }
         }
-        let drained = self.is_complete(member)?.then_some((term.number, started_ms));
-        *shared.drained.lock() = drained;
+        let checked = member.server.datanodes().backup_report().and_then(|report| report.checked);
+        let Some(status) = backup_status(&member.server, &member.node) else {
+            *shared.drained.lock() = None;
+            return Ok(INTERVAL);
+        };
+        let is_complete = self.is_complete(member, checked.map(|(index, _)| index), &status)?;
+        *shared.drained.lock() = is_complete.then_some((term.number, started_ms));
+        if !is_complete {
+            self.confirm_repair(member, &status);
+            let paths = find_paths(member, &open).await?;
+            *shared.drain_waits.lock() = waits(&status, open.len() as u64, &paths);
+        }
         Ok(INTERVAL)
     }
 }
 
 impl Drain {
-    fn is_complete(&mut self, Member { server, node }: &Member) -> Result<bool, RowsError> {
+    /// The counts in `status` cover all changes up to the log index `checked`.
+    fn is_complete(
+        &mut self,
+        Member { node, .. }: &Member,
+        checked: Option<u64>,
+        status: &BackupStatus,
+    ) -> Result<bool, RowsError> {
         let Some(closed) = self.closed else { return Ok(false) };
-        let checked = server.datanodes().backup_report().and_then(|report| report.checked);
-        let Some(status) = backup_status(server, node) else { return Ok(false) };
-        let is_marked = checked.is_some_and(|(index, _)| index >= closed)
+        // The checks after damage count as a verification.
+        let is_marked = checked >= Some(closed)
             && status
                 .blocks
+                .as_ref()
                 .is_some_and(|all| all.synced && all.waiting_blocks == 0 && !all.verifying);
         if !is_marked && node.view(|view| view.block_pool())??.is_some() {
             self.marked = None;
             return Ok(false);
         }
         let marked = *self.marked.get_or_insert(closed.max(node.applied_index()));
-        let upload = status.upload.filter(|upload| upload.phase == UploadPhase::Tailing);
+        let upload = status.upload.as_ref().filter(|upload| upload.phase == UploadPhase::Tailing);
         Ok(upload
             .is_some_and(|upload| upload.checkpoint_index >= marked && upload.problem.is_none())
-            && status.verification.is_none_or(|last| last.damage.is_none()))
+            && status
+                .verification
+                .as_ref()
+                .is_none_or(|last| last.damage.is_none() && last.running_percent.is_none()))
+    }
+
+    fn confirm_repair(&mut self, member: &Member, status: &BackupStatus) {
+        let last = status.verification.as_ref().filter(|last| last.running_percent.is_none());
+        if last.is_some_and(|last| last.damage.is_some()) && self.confirmations < MAX_CONFIRMATIONS
+        {
+            self.confirmations += 1;
+            member.server.backup().verify_requested.send_replace(true);
+        }
     }
 }
 
-/// Takes some files from their writers. Returns the log index if none is open.
-async fn close_files(Member { server, node }: &Member) -> anyhow::Result<Option<u64>> {
+async fn find_paths(member: &Member, open: &BTreeSet<u64>) -> anyhow::Result<Paths> {
+    let open = Vec::from_iter(open.iter().copied().take(MAX_NAMED));
+    let report = member.server.datanodes().backup_report();
+    let [damaged, waiting] = report.map(|report| report.examples).unwrap_or_default();
+    let paths = sweep::read(member, move |view, _| {
+        let mut paths = Paths::default();
+        for file in open {
+            paths.open.push(view.visible_path(file)?);
+        }
+        for (ids, named) in [(damaged, &mut paths.damaged), (waiting, &mut paths.waiting)] {
+            for id in ids {
+                if let Some(stored) = view.block_by_id(id)? {
+                    named.push(view.visible_path(stored.file)?);
+                }
+            }
+        }
+        Ok(paths)
+    });
+    Ok(paths.await?)
+}
+
+/// Takes some files from their writers. Returns those that were open at a log index.
+async fn close_files(Member { server, node }: &Member) -> anyhow::Result<(BTreeSet<u64>, u64)> {
     let (node, datanodes) = (node.clone(), server.datanodes().clone());
     let read = move || {
         node.with_snapshot(|rows| {
@@ -93,7 +152,7 @@ async fn close_files(Member { server, node }: &Member) -> anyhow::Result<Option<
         let release = BlockOp::Backup(BlockBackupOp::ReleaseFiles(files));
         server.propose(Op::Blocks(release)).await?.reply?;
     }
-    Ok(open.is_empty().then_some(index))
+    Ok((open, index))
 }
 
 /// Whether a file is deleted, and cannot be closed because no live DataNode has its last block.

@@ -4,14 +4,14 @@ use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
 use metafs_backup::{BlockObjects, StoreError, StoreErrorKind};
-use metafs_block_store::garbage::{Collector, Namespace};
+use metafs_block_store::garbage::{Collector, Counts, Namespace};
 use metafs_namespace::Action;
 use metafs_namespace::block_backup::Piece;
 use parking_lot::MutexGuard;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::sweep;
+use super::{ledger, sweep};
 use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 use crate::state::block_backup::GarbageReport;
 use crate::state::now_ms;
@@ -100,11 +100,19 @@ impl Schedule {
         let interval = member.node.settings().and_then(|all| all.backup()?.verify_interval());
         let age = Duration::from_millis(now_ms().abs_diff(searched_ms));
         self.must_search |= age >= interval.unwrap_or(DAY).min(DAY);
+        self.must_search |= is_uncounted(member);
         let is_reached =
             self.collector.counts().next_index.is_some_and(|next| next <= horizon.index);
         if self.must_search || is_reached || last.is_none() {
             let owner = Owner { member, blocks };
-            self.collector.pass(&shelves, &owner, horizon, self.must_search).await?;
+            let before = ledger::count_uploads(member);
+            let result = self.collector.pass(&shelves, &owner, horizon, self.must_search).await;
+            let uploaded = ledger::count_uploads(member).saturating_sub(before);
+            let is_whole = self.must_search && result.is_ok();
+            let mut findings = member.server.block_backup().findings.lock();
+            findings.object_bytes =
+                size_after(findings.object_bytes, self.collector.counts(), uploaded, is_whole);
+            result?;
         }
         if self.must_search {
             searched_ms = now_ms();
@@ -113,6 +121,23 @@ impl Schedule {
         (self.must_search, self.last) = (false, Some((horizon.lineage, searched_ms)));
         Ok(())
     }
+}
+
+/// Whether the ledger lacks the size of the objects, as after an upgrade.
+fn is_uncounted(member: &Member) -> bool {
+    let findings = member.server.block_backup().findings.lock();
+    findings.recalled.is_some() && findings.object_bytes.is_none()
+}
+
+/// The size of all objects after a pass, during which so many bytes were `uploaded`.
+/// `is_whole`: it has listed all directories.
+fn size_after(known: Option<u64>, pass: Counts, uploaded: u64, is_whole: bool) -> Option<u64> {
+    let all = match is_whole {
+        // About half of those uploads went into directories that were listed already.
+        true => Some(pass.listed_bytes + uploaded / 2),
+        false => known.max(Some(pass.listed_bytes).filter(|bytes| *bytes > 0)),
+    };
+    all.map(|bytes| bytes.saturating_sub(pass.freed_bytes))
 }
 
 /// The namespace, as long as this server leads and its cluster owns the objects.

@@ -44,6 +44,29 @@ pub(super) async fn find_doubtful(
     Ok(doubtful)
 }
 
+/// Returns the number of blocks with a good mark, and the last of their ids.
+pub(super) async fn count_marks(member: &Member) -> Result<(u64, u64), StoreError> {
+    let (marked, _) = read_marks(member, 0).await?;
+    let last = marked.values().filter_map(BlockSet::last).max();
+    Ok((marked.values().map(BlockSet::len).sum(), last.unwrap_or(0)))
+}
+
+/// Returns those of these blocks that exist, and have a mark without known damage.
+pub(super) async fn with_good_marks(
+    member: &Member,
+    ids: Vec<u64>,
+) -> Result<Vec<u64>, StoreError> {
+    let marked = read(member, move |view, _| {
+        let mut marked = Vec::new();
+        for id in ids {
+            let mark = view.block_by_id(id)?.and_then(|stored| stored.block.mark);
+            marked.extend(mark.filter(|mark| !mark.is_damaged).map(|_| id));
+        }
+        Ok(marked)
+    });
+    marked.await
+}
+
 /// Returns the marked blocks by their eras, and a sample of them.
 async fn read_marks(
     member: &Member,

@@ -2,10 +2,12 @@
 //!
 //! That happens with the schedule of the backup, on request, and once in a restored cluster. The
 //! store keeps the time of the last verification, so an emptied one gets the next at once.
+//! Between two verifications, it takes the steps of the [`checks`].
 
 use std::time::{Duration, Instant};
 
 use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_block_store::inventory::SMALL_SAMPLE;
 use metafs_namespace::RowsError;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::settings::BackupMode;
@@ -13,7 +15,8 @@ use parking_lot::MutexGuard;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{INTERVAL, archiving, sweep};
+use super::checks::{self, Checker};
+use super::{INTERVAL, archiving, ledger};
 use crate::leader::runner::{Duty, Member, Step, Term};
 use crate::state::block_backup::Verification;
 use crate::state::now_ms;
@@ -23,8 +26,6 @@ const PAUSE: Duration = Duration::from_secs(10);
 const ERROR_PAUSE: Duration = Duration::from_secs(2);
 /// The latter doubles with each verification that fails, because listings cost money.
 const MAX_DOUBLINGS: u32 = 8;
-/// Objects that a verification reads whole.
-const SAMPLE: usize = 32;
 
 #[derive(Clone, PartialEq)]
 struct Plan {
@@ -62,6 +63,7 @@ impl Duty for ObjectVerification {
             task.abort();
             let _ = task.await;
         }
+        member.server.block_backup().findings.lock().is_watched = false;
         let mut known = published(member);
         let subject = plan.clone().map(|plan| (term.number, plan.eras));
         let is_requested = known.is_requested || known.is_running;
@@ -88,13 +90,23 @@ async fn run(member: Member, plan: Plan) {
 }
 
 async fn watch(member: Member, plan: Plan) {
-    let mut was_emptied = false;
+    let (mut was_emptied, mut checker) = (false, Checker::new());
     loop {
         let attempts = published(&member).attempts;
-        let (result, ended) = (look(&member, &plan, &mut was_emptied).await, Instant::now());
+        let mut result = look(&member, &plan, &mut was_emptied).await;
+        if result.is_ok() && checker.has_work(&member) {
+            // The error of a check stays while that check is repeated.
+            published(&member).error.take_if(|_| attempts == 0);
+            result = checker.step(&member, &plan.eras).await;
+            published(&member).attempts = if result.is_ok() { 0 } else { attempts + 1 };
+        }
+        let ended = Instant::now();
         let Err(error) = result else {
             published(&member).error = None;
-            while ended.elapsed() < PAUSE && !published(&member).is_requested {
+            while ended.elapsed() < PAUSE
+                && !checker.has_work(&member)
+                && !published(&member).is_requested
+            {
                 sleep(INTERVAL).await;
             }
             continue;
@@ -144,7 +156,11 @@ async fn look(member: &Member, plan: &Plan, was_emptied: &mut bool) -> Result<()
 }
 
 async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
-    let (buckets, datanodes) = (&member.server.block_backup().buckets, member.server.datanodes());
+    let buckets = &member.server.block_backup().buckets;
+    if let Some(era) = plan.open {
+        ledger::recall(member, &plan.eras, era, true).await?;
+    }
+    member.server.block_backup().findings.lock().is_watched = true;
     let shelf = plan.open.map(|era| buckets.own_shelf(&plan.eras, era)).transpose()?;
     if let Some(shelf) = &shelf {
         archiving::recall(member, shelf).await?;
@@ -153,7 +169,7 @@ async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
         published(member).verified_ms = verified_ms.filter(|_| !is_outdated);
     }
     let interval = member.node.settings().and_then(|all| all.backup()?.verify_interval());
-    {
+    let is_scheduled = {
         let mut known = published(member);
         let age = known.verified_ms.map(|last| Duration::from_millis(now_ms().abs_diff(last)));
         let is_due = age.is_none_or(|age| interval.is_some_and(|interval| age >= interval));
@@ -162,14 +178,12 @@ async fn verify_if_due(member: &Member, plan: &Plan) -> Result<(), StoreError> {
             return Ok(());
         }
         known.attempts += 1;
+        is_due && age.is_some()
+    };
+    if is_scheduled {
+        member.server.backup_findings().checks.is_history_due = true;
     }
-    let doubtful = sweep::find_doubtful(member, &plan.eras, SAMPLE).await?;
-    while !datanodes.doubt_with_absences(&doubtful) {
-        sleep(INTERVAL).await;
-    }
-    while datanodes.backup_report().is_none_or(|report| report.has_doubts) {
-        sleep(INTERVAL).await;
-    }
+    checks::list_and_sample(member, &plan.eras, SMALL_SAMPLE).await?;
     let time_ms = now_ms();
     if let Some(shelf) = &shelf {
         shelf.set_verified_ms(time_ms).await?;

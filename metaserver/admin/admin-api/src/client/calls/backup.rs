@@ -47,6 +47,11 @@ impl Client {
         self.call(Method::POST, "/v1/backup/verify", None::<&()>).await
     }
 
+    /// Like [`Self::verify_backup`], and all objects of blocks are read.
+    pub async fn verify_backup_fully(&self) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/backup/verify?full", None::<&()>).await
+    }
+
     /// Starts or cancels a drain. The status shows its progress.
     ///
     /// # Errors

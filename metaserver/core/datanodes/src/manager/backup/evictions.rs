@@ -144,7 +144,10 @@ impl Backup {
             return false;
         }
         // What has damaged one object, such as a lifecycle rule, may take the next one too.
-        let may_evict = round.may_command && !round.awaits_reports && self.damaged.is_empty();
+        let may_evict = round.may_command
+            && !round.awaits_reports
+            && self.damaged.is_empty()
+            && !self.facts.has_known_damage;
         let Some(era) = self.context.era.filter(|_| may_evict) else { return true };
         let Surplus { delete, keep, is_postponed } =
             objects::evictable(block, kept, holders, round.pool.last_generation_stamp);

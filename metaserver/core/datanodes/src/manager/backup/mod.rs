@@ -37,6 +37,9 @@ use crate::job_board::{BackupFacts, BackupReport, JobBoard, Lane};
 use crate::rules::{Holder, objects};
 use crate::state::State;
 
+/// See [`BackupReport::examples`].
+const EXAMPLES: usize = 5;
+
 /// What is the same for all blocks. After a change, all of them are checked.
 #[derive(Debug, Default, PartialEq)]
 struct Context {
@@ -87,6 +90,8 @@ pub(super) struct Backup {
     pub ends: Ends,
     borrowed: BlockSet,
     damaged: BlockSet,
+    /// Blocks of deleted files that have lost their object, and have no replica either.
+    lost_deleted: BlockSet,
     pub only_in_store: BlockSet,
     /// Those of `only_in_store` that should have a replica.
     loading: BlockSet,
@@ -216,6 +221,7 @@ impl Backup {
             &self.ends.blocks,
             &self.borrowed,
             &self.damaged,
+            &self.lost_deleted,
             &self.archived.blocks,
             &self.doubted,
             &self.only_in_store,
@@ -261,7 +267,12 @@ impl Backup {
         };
         let counted = block.filter(|_| !is_given_up);
         let checkable = counted.filter(|block| can_be_checked(block));
-        if checkable.is_none() {
+        let was_damaged = self.damaged.contains(id) || self.lost_deleted.contains(id);
+        let mark = block.filter(|own| is_given_up && can_be_checked(own)).and_then(|own| own.mark);
+        let is_lost = mark.is_some_and(|own| own.is_damaged && self.context.eras.is_own(own.era));
+        self.lost_deleted.set(id, is_lost && self.context.is_enabled);
+        // Its object may be put back.
+        if checkable.is_none() && !self.lost_deleted.contains(id) {
             self.doubted.remove(id);
         }
         let is_absent = board.absent.contains(id);
@@ -278,6 +289,12 @@ impl Backup {
         board.partial.set(id, lacks_replica && is_absent && has_beginning);
         let is_intact = block.is_some_and(|block| uploads::has_intact_mark(state, block));
         self.count(id, counted, (is_intact, is_absent), round.now);
+        if !was_damaged
+            && (self.damaged.contains(id) || self.lost_deleted.contains(id))
+            && let Some(own) = &mut state.leadership
+        {
+            own.board.has_new_damage = true;
+        }
         let is_cold =
             block.and_then(|block| self.tiered_replicas(state, block, holders)) == Some(0);
         self.loading.set(id, lacks_replica && is_in_store && !is_cold);
@@ -397,6 +414,7 @@ impl Backup {
             waiting_bytes: self.waiting.bytes(),
             borrowed_blocks: self.borrowed.len(),
             damaged_blocks: self.damaged.len(),
+            lost_deleted_blocks: self.lost_deleted.len(),
             only_in_store: self.only_in_store.len(),
             loading_blocks: self.loading.len(),
             evicting_blocks: self.evictions.blocks.len(),
@@ -413,6 +431,8 @@ impl Backup {
             is_probing: self.is_probing(),
             waiting_since: self.waiting.since(),
             has_backlog: self.waiting.has_backlog(),
+            examples: [&self.damaged, &self.waiting.blocks]
+                .map(|set| set.from(0).take(EXAMPLES).collect()),
             has_doubts: !self.doubted.is_empty()
                 || self.has_uncounted_checks
                 || self.archived.is_replacing(),

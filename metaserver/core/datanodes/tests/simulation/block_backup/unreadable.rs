@@ -57,3 +57,20 @@ fn an_object_that_comes_back_is_found_without_a_verification() {
     store.run(&mut cluster, 60);
     assert_eq!((cluster.holders(id).len(), status(&cluster).damaged_blocks), (1, 0));
 }
+
+#[test]
+fn damage_is_news_once_whether_it_is_repaired_or_stays() {
+    for stays in [false, true] {
+        let (mut cluster, mut store, id) = with_object();
+        assert_eq!(cluster.known().take_damage(true), (false, false));
+        store.objects.clear();
+        if stays {
+            wipe(&mut cluster);
+        }
+        for is_new in [true, false] {
+            cluster.known().doubt_objects(&[id]);
+            store.run(&mut cluster, DEAD_AFTER + 20);
+            assert_eq!(cluster.known().take_damage(true), (stays, is_new));
+        }
+    }
+}

@@ -109,7 +109,11 @@ public class BlockBackupTest extends ClusterTest {
     Files.delete(backup.objects(first("/a")).get(0));
     byte[] intact = Files.readAllBytes(backup.objects(first("/b")).get(0));
     damage(backup.objects(first("/b")).get(0).toFile());
-    servers.change("backup verify --on-leader", "The leader uploads those again");
+    backup.awaitNamespace();
+    Throwable found = assertThrows(Throwable.class, () -> servers.metactl("backup verify"));
+    assertTrue(found.toString(), found.toString().contains("changed or archived object"));
+    servers.change("backup verify --on-leader --full", "The leader uploads those again");
+    assertTrue(servers.metactl("backup verify").contains("3 found, 3 read"));
     assertEquals(1, backup.objects(first("/a")).size());
     assertArrayEquals(intact, Files.readAllBytes(backup.objects(first("/b")).get(0)));
     assertTrue(FileUtil.fullyDeleteContents(backup.store));

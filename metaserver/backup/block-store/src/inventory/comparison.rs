@@ -1,0 +1,176 @@
+//! Finds out for each version of a block whether a restore could read what its mark promises.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use metafs_backup::verify::marks::{LATEST, MarkedBlock, Summary};
+use metafs_backup::{StoreError, StoreErrorKind};
+use metafs_namespace::block_backup::{Era, Eras, Lookup, Piece};
+use metafs_namespace::settings::BlockPlace;
+use tokio::task::JoinSet;
+
+use super::Tally;
+use super::listing::Listing;
+use crate::contents::Contents;
+use crate::finder::Finder;
+use crate::reader::{Object, ObjectError};
+use crate::shelf::{Buckets, Shelf};
+
+/// Blocks that are read at a time.
+const CONCURRENCY: usize = 8;
+/// Time in which a read is repeated.
+const RETRY_TIME: Duration = Duration::from_secs(20);
+
+/// An entry of [`Tally::lost`].
+type Loss = (u64, i64);
+
+/// What the newer versions of one block have shown.
+#[derive(Default)]
+struct Newer {
+    id: Option<u64>,
+    /// Their pieces, with the names of the eras.
+    pieces: BTreeSet<(u64, Piece)>,
+    /// The cluster has reported the damage of this block while a file still had it.
+    was_damaged: bool,
+}
+
+pub(crate) struct Comparison {
+    pub tally: Tally,
+    buckets: Arc<Buckets>,
+    /// By period.
+    eras: Vec<Eras>,
+    /// The names of the eras that the backup owns.
+    own: Vec<u64>,
+    /// For each place of the era with this name.
+    listings: BTreeMap<u64, Vec<Listing>>,
+    newer: Newer,
+    reads: JoinSet<Result<Option<Loss>, StoreError>>,
+}
+
+impl Comparison {
+    /// `place` replaces the recorded one, so that no original hides what its copy lacks.
+    pub fn new(buckets: Arc<Buckets>, summary: &Summary, place: Option<&BlockPlace>) -> Self {
+        let recorded = &summary.objects.place;
+        let place = place.unwrap_or(recorded);
+        let locate = |all: Vec<Era>| {
+            let mut eras = Eras::new(all, None);
+            eras.configured = Some(place.clone());
+            for era in eras.all.iter_mut().filter(|era| era.place.is_same(recorded)) {
+                era.place = place.clone();
+            }
+            eras
+        };
+        Self {
+            tally: Tally { unmarked: summary.unmarked, ..Tally::default() },
+            buckets,
+            eras: summary.eras.iter().cloned().map(locate).collect(),
+            own: summary.objects.eras.clone(),
+            listings: BTreeMap::new(),
+            newer: Newer::default(),
+            reads: JoinSet::new(),
+        }
+    }
+
+    /// Leaves the older versions of a block out, because its damage is reported elsewhere.
+    pub fn excuse(&mut self, id: u64) {
+        self.newer = Newer { id: Some(id), was_damaged: true, ..Newer::default() };
+    }
+
+    /// Takes the next mark. If it `reads`, a listed object does not suffice.
+    pub async fn compare(&mut self, marked: MarkedBlock, reads: bool) -> Result<(), StoreError> {
+        let MarkedBlock { row, period, until_ms } = marked;
+        let (id, is_newest) = (row.block.id, self.newer.id != Some(row.block.id));
+        if is_newest {
+            self.newer = Newer { id: Some(id), ..Newer::default() };
+        }
+        let Some(list) = row.pieces() else { return Ok(()) };
+        let unknown = || StoreErrorKind::Rejected.error(format!("blk_{id} has an unknown era"));
+        let era = self.eras[period].get(list.era).ok_or_else(unknown)?.name;
+        self.newer.was_damaged |= list.damaged_from.is_some();
+        if until_ms != LATEST && (self.newer.was_damaged || !self.own.contains(&era)) {
+            self.tally.skipped += u64::from(is_newest);
+            return Ok(());
+        }
+        let (mut objects, mut is_listed) = (Vec::new(), true);
+        for piece in list.pieces {
+            if !self.newer.pieces.insert((era, piece)) {
+                continue;
+            }
+            self.tally.objects += 1;
+            let listings = match self.listings.entry(era) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(free) => {
+                    let shelves = self.buckets.shelves(&self.eras[period], list.era)?;
+                    free.insert(shelves.into_iter().map(Listing::new).collect())
+                }
+            };
+            match find(listings, id, piece).await? {
+                Some(shelf) if reads || self.newer.was_damaged => {
+                    self.tally.read_objects += 1;
+                    self.tally.read_bytes += piece.length();
+                    objects.push((Object::new(&shelf, piece), piece.length()));
+                }
+                Some(_) => {}
+                None => is_listed = false,
+            }
+        }
+        if is_listed && objects.is_empty() {
+            return Ok(());
+        }
+        let (lookup, valid) = (Lookup::of(&row, false).up_to(list.valid), list.valid);
+        let finder =
+            Finder::new(self.buckets.clone(), self.eras[period].clone(), lookup, RETRY_TIME);
+        self.reads.spawn(async move {
+            let is_intact = is_listed && read_all(objects).await.is_ok();
+            Ok((!is_intact && readable_bytes(finder).await? < valid).then_some((id, until_ms)))
+        });
+        self.settle(CONCURRENCY - 1).await
+    }
+
+    /// Waits until no more than so many blocks are being read.
+    pub async fn settle(&mut self, most: usize) -> Result<(), StoreError> {
+        while self.reads.len() > most {
+            let Some(ended) = self.reads.join_next().await else { break };
+            let read = ended.map_err(|error| StoreErrorKind::Server.error(error.to_string()))?;
+            if let Some((id, until_ms)) = read? {
+                let known = self.tally.lost.entry(id).or_insert(until_ms);
+                *known = until_ms.max(*known);
+            }
+        }
+        Ok(())
+    }
+}
+
+async fn find(
+    listings: &mut [Listing],
+    id: u64,
+    piece: Piece,
+) -> Result<Option<Shelf>, StoreError> {
+    for listing in listings {
+        if listing.has(id, piece).await? {
+            return Ok(Some(listing.shelf.clone()));
+        }
+    }
+    Ok(None)
+}
+
+async fn read_all(objects: Vec<(Object, u64)>) -> Result<(), ObjectError> {
+    for (object, length) in objects {
+        object.stored_sums().await?;
+        let mut reader = object.read(0..length);
+        while reader.next().await?.is_some() {}
+    }
+    Ok(())
+}
+
+/// Reads a block as a restored cluster would, for which other pieces may stand in.
+async fn readable_bytes(finder: Finder) -> Result<u64, StoreError> {
+    let read = async { Contents::open(finder).await?.verify().await };
+    match read.await {
+        Ok(list) => Ok(list.valid),
+        Err(ObjectError::Store(error)) if error.kind != StoreErrorKind::Archived => Err(error),
+        Err(_) => Ok(0),
+    }
+}
