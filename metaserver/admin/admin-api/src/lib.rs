@@ -37,6 +37,8 @@
 //! | PUT /v1/safe-mode | [`SafeMode`] -> [`Done`] | the leader |
 //! | GET /v1/orphans | -> [`Orphans`] | the leader |
 //! | DELETE /v1/orphans | -> [`Done`] | the leader |
+//! | POST /v1/losses/search | [`LossRequest`] -> [`Losses`] | the leader |
+//! | POST /v1/losses/accept | [`LossRequest`] -> [`Losses`] | the leader |
 //! | POST /v1/blocks/give-up | [`GiveUpRequest`] -> [`GivenUp`] | the leader |
 //! | GET, DELETE /v1/blocks/lost-ends | -> [`LostEnds`] | the leader |
 //! | POST /v1/blocks/catalog | `CatalogRequest` -> `CatalogReply`; see [`block_catalog`] | leader |
@@ -72,6 +74,7 @@ mod credentials;
 mod events;
 mod follow;
 mod give_up;
+mod losses;
 mod move_out;
 mod relay;
 mod server;
@@ -82,6 +85,7 @@ pub use credentials::{Authentication, Credentials, TlsStatus};
 pub use events::{EventLine, Events, EventsFrom, EventsRequest, Txid};
 pub use follow::{Followed, TokensRequest};
 pub use give_up::{GiveUpRequest, GivenUp, LostEnds};
+pub use losses::{Loss, LossRequest, LossState, Losses};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;
 pub use move_out::{

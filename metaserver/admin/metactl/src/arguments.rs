@@ -134,6 +134,8 @@ pub enum Command {
     /// Lists, verifies, exports, deletes and reinstates backups, which needs no cluster, or drains a
     /// cluster into its backup.
     Backup(backup::Command),
+    /// Lists the files that have lost bytes, also in snapshots and kept deletions, or accepts that.
+    Losses(crate::losses::Args),
     /// Lists what was deleted or overwritten, brings it back, or releases its space.
     Undelete(undelete::Command),
     /// Prints the changes below a path as JSON lines. It needs the setting `events`.
@@ -164,7 +166,7 @@ pub enum Repair {
     ///
     /// These files were open for writing, or their last append was not uploaded. Cutting keeps the
     /// beginning of the last block if the backup has it. Replicas of such a block that return
-    /// later are deleted, and do not become orphans.
+    /// later are deleted, and do not become orphans. `metactl losses` replaces this command.
     CutLost {
         /// Close the files without their lost bytes. This cannot be undone, and needs a writable
         /// cluster.

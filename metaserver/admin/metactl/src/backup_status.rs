@@ -185,6 +185,7 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         target_applied_before,
         complete: _,
         blocks,
+        incomplete_files: _,
         settings_differences,
     } = recovery;
     let mut out = format!("Recovery: {}, {}\n", state_name(*state), format_progress(progress));
@@ -208,6 +209,9 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
     if let Some(blocks) = blocks {
         let _ = writeln!(out, "DataNodes that have reported: {}", blocks.reported_datanodes);
         let _ = writeln!(out, "Files with lost blocks: {}", blocks.files_with_lost_blocks);
+        if let Some(names) = recovery.name_incomplete_files() {
+            let _ = writeln!(out, "{names}");
+        }
         let _ = writeln!(out, "Files that will be cut back: {}", blocks.files_to_cut_back);
         let _ =
             writeln!(out, "Suspect files, which may have wrong bytes: {}", blocks.suspect_files);

@@ -32,7 +32,7 @@ pub(super) enum Command {
     ///
     /// The file loses the bytes of that block. This cannot be undone. If the block backup has the
     /// beginning of the block, the file keeps that beginning. Replicas that return later are then
-    /// deleted, and do not become orphans.
+    /// deleted, and do not become orphans. `metactl losses` replaces this command.
     GiveUpBlock {
         /// The path of the file, as `hdfs fsck` shows it.
         path: String,

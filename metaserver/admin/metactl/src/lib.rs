@@ -19,6 +19,7 @@ mod format;
 pub mod formation;
 mod health;
 mod log_level;
+mod losses;
 mod members;
 mod move_in;
 mod move_out;

@@ -9,6 +9,7 @@ use metafs_types::BlockBackupStatus;
 use metafs_types::block_jobs::{Job, JobResult};
 
 use crate::block_set::BlockSet;
+use crate::losses::Ledger;
 
 /// A kind of jobs. Each has its own share of the workers, so that none waits for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -89,8 +90,7 @@ pub(crate) struct JobBoard {
     pub is_replacement_requested: bool,
     /// Blocks without a good replica, whose object a worker has read to its end.
     pub found: BlockSet,
-    /// See [`crate::Datanodes::partly_stored`].
-    pub partial: BlockSet,
+    pub losses: Ledger,
     pub report: Option<BackupReport>,
 }
 

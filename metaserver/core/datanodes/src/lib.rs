@@ -23,6 +23,7 @@ mod leftovers;
 mod locality;
 mod lock;
 mod lookup;
+pub mod losses;
 mod manager;
 mod orders;
 pub mod placement;

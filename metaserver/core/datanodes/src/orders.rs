@@ -44,6 +44,8 @@ pub(crate) struct Leadership {
     /// Valid only with a status.
     pub risks: BlockRisks,
     pub restored: Option<RestoredBlocks>,
+    /// See [`crate::Datanodes::incomplete_files`].
+    pub incomplete: Vec<String>,
     /// The ids of the first orphans.
     pub orphans: Vec<u64>,
     /// The ids of the first missing blocks. Valid only with a status.

@@ -19,6 +19,7 @@ use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::differences::SurveyStep;
 use crate::error::{ErrorKind, FsError};
+use crate::losses::Acceptance;
 use crate::move_in::MoveOp;
 use crate::move_in::follow::Edits;
 use crate::move_out::MoveOutOp;
@@ -159,6 +160,10 @@ pub enum BlockOp {
     /// Replicas that appear later are then outdated.
     GiveUp(Block),
     Backup(BlockBackupOp),
+    /// It skips the blocks that have changed.
+    AcceptLosses(Vec<Acceptance>),
+    /// These blocks can be read again, so that another loss counts.
+    ForgetLosses(Vec<Block>),
 }
 
 impl Op {
@@ -173,7 +178,12 @@ impl Op {
                     AddBlock { .. } | Append { .. } | NewGenerationStamp { .. } | Truncate { .. }
                 )
             }
-            other => matches!(other, Self::Blocks(BlockOp::StartRecovery(_) | BlockOp::GiveUp(_))),
+            other => matches!(
+                other,
+                Self::Blocks(
+                    BlockOp::StartRecovery(_) | BlockOp::GiveUp(_) | BlockOp::AcceptLosses(_)
+                )
+            ),
         }
     }
 }

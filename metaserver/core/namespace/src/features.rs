@@ -58,6 +58,9 @@ pub const APPEND_NEW_BLOCK: Feature =
 /// [`crate::command::BlockOp::GiveUp`].
 pub const GIVE_UP_BLOCK: Feature = Feature { format: Format::V5, name: "Giving up a block" };
 
+/// The field and the operations of [`crate::losses`].
+pub const LOSSES: Feature = Feature { format: Format::V6, name: "An accepted loss" };
+
 /// An import or a restore skips the inode ids that the former cluster may have used since.
 pub const INODE_FLOOR: Feature = Feature { format: Format::V5, name: "The floor of inode ids" };
 

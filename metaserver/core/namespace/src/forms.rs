@@ -16,7 +16,7 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    DIFFERENCES, GIVE_UP_BLOCK, KMS_KEY, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, PIECES,
+    DIFFERENCES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, PIECES,
     RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS,
     TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
@@ -83,6 +83,7 @@ form!(FileBlock {
     3 => sharing since SNAPSHOTS,
     4 => has_unknown_pipeline since MOVE_IN,
     5 => line since PIECES,
+    6 => lost_from since LOSSES,
 });
 form!(Era { 1 => place, 2 => former since ADOPTION });
 form!(FormerHome { 1 => home });
@@ -158,6 +159,8 @@ macro_rules! with_content {
                 | BlockOp::Skip(_)
                 | BlockOp::DeleteOrphans
                 | BlockOp::GiveUp(_)
+                | BlockOp::AcceptLosses(_)
+                | BlockOp::ForgetLosses(_)
                 | BlockOp::Backup(_)
                 | BlockOp::Jump
                 | BlockOp::SkipPast(_),
@@ -190,6 +193,7 @@ impl Form for Op {
             }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
+            Op::Blocks(BlockOp::AcceptLosses(_) | BlockOp::ForgetLosses(_)) => Some(LOSSES),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Adopt(_))) => Some(ADOPTION),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Move { .. })) => Some(BACKUP_MOVE),
             Op::Blocks(BlockOp::Backup(

@@ -52,6 +52,7 @@ pub mod format_1;
 mod forms;
 pub mod inode;
 pub mod keys;
+pub mod losses;
 pub mod move_in;
 pub mod move_out;
 mod ops;

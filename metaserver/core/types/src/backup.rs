@@ -330,6 +330,9 @@ pub struct RecoveryStatus {
     /// What going back in time costs. The leader reports it until the cluster is opened.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocks: Option<RestoredBlocks>,
+    /// The paths of the first files that `blocks` counts as having lost blocks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub incomplete_files: Vec<String>,
     /// The settings that differ from those in the backup that was restored.
     /// `None`: the backup contains no settings, or is not loaded yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -337,6 +340,17 @@ pub struct RecoveryStatus {
 }
 
 impl RecoveryStatus {
+    /// Names incomplete files in whole sentences, which are short enough for a condition.
+    pub fn name_incomplete_files(&self) -> Option<String> {
+        const MAX_CHARACTERS: usize = 300;
+        let all = self.incomplete_files.join(", ").replace(char::is_control, "?");
+        let names = String::from_iter(all.chars().take(MAX_CHARACTERS));
+        let has_more = self.blocks?.files_with_lost_blocks > self.incomplete_files.len() as u64;
+        let more = if has_more || names != all { "..." } else { "" };
+        (!all.is_empty())
+            .then(|| format!("Incomplete files: {names}{more} (`metactl losses` lists all)."))
+    }
+
     /// The eviction delay in the backup, for which inherited tiering has a pause.
     pub fn backed_up_eviction_delay(&self) -> Option<u32> {
         let mut all = self.settings_differences.iter().flatten();

@@ -5,6 +5,7 @@
 
 use std::time::Instant;
 
+use metafs_datanodes::losses::Obstacle;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::{Caller, FsError, path};
 
@@ -41,8 +42,15 @@ impl LostBlocks {
     ) -> Result<Option<Vec<Loss>>, FsError> {
         let Some(entries) = self.walk.next(backend, caller).await? else { return Ok(None) };
         let mut losses = Vec::new();
+        let eras = backend.peek(|view| Ok(view.eras()?)).unwrap_or_default();
         for entry in entries {
             let mut blocks = Vec::from_iter(entry.lost_blocks(backend.datanodes()));
+            for row in entry.blocks.iter().filter(|row| backend.datanodes().is_in_store(row)) {
+                let fault = backend.datanodes().store_fault(&eras, row);
+                if fault == Some(Obstacle::FormerStore) && !blocks.contains(&row.block) {
+                    blocks.push(row.block);
+                }
+            }
             if !self.repeats && entry.is_in_snapshot() {
                 blocks.retain(|block| !is_present(backend, block.id, self.walk.top()));
             }

@@ -39,6 +39,7 @@ impl Entry {
     }
 
     /// Returns the blocks that have neither an object nor a good live replica, and expect none.
+    /// It leaves accepted losses out.
     pub fn lost_blocks<'a>(&'a self, datanodes: &'a Datanodes) -> impl Iterator<Item = Block> + 'a {
         let now = Instant::now();
         // A client may append to the last block of a file in a snapshot.
@@ -47,7 +48,9 @@ impl Entry {
         let (settled, recent) = self.blocks.split_at(self.blocks.len().saturating_sub(recent));
         let settled = settled.iter().filter(move |stored| {
             let health = datanodes.health(&stored.block, self.status.replication, now);
-            health.in_service + health.leaving == 0 && !datanodes.is_in_store(stored)
+            health.in_service + health.leaving == 0
+                && !datanodes.is_in_store(stored)
+                && !stored.has_accepted_loss()
         });
         let recent = recent.iter().filter(|last| datanodes.is_recent_block_missing(last.block.id));
         settled.chain(recent).map(|stored| stored.block)

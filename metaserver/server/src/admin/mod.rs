@@ -12,9 +12,9 @@ mod events;
 mod export;
 mod follow;
 mod format;
-mod give_up;
 mod hdfs_tokens;
 mod key_in_clear;
+mod losses;
 mod members;
 mod move_in;
 mod move_out;
@@ -172,8 +172,10 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/datanodes/settings", put(datanodes::put_settings))
         .route("/v1/safe-mode", put(datanodes::set_safe_mode))
         .route("/v1/orphans", get(datanodes::orphans).delete(datanodes::delete_orphans))
-        .route("/v1/blocks/give-up", post(give_up::post))
-        .route("/v1/blocks/lost-ends", get(block_backup::lost_ends).delete(block_backup::lost_ends))
+        .route("/v1/blocks/give-up", post(losses::give_up))
+        .route("/v1/losses/search", post(losses::search))
+        .route("/v1/losses/accept", post(losses::accept))
+        .route("/v1/blocks/lost-ends", get(losses::lost_ends).delete(losses::lost_ends))
         .route("/v1/blocks/catalog", post(catalog::post))
         .route("/v1/blocks/work", post(block_backup::work))
         .route("/v1/deletions/search", post(undelete::search))

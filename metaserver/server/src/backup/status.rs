@@ -63,6 +63,7 @@ fn recovery_status(
     replicated: Option<&RestoreState>,
     live: Option<&status::RestoreStatus>,
     blocks: Option<RestoredBlocks>,
+    incomplete_files: Vec<String>,
     settings_differences: Option<Vec<SettingDifference>>,
 ) -> RecoveryStatus {
     let checkpoint = replicated.and_then(|restore| Checkpoint::decode(restore).ok().flatten());
@@ -89,6 +90,7 @@ fn recovery_status(
     let rows_done = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.changes);
     let rows_total = plan.map_or(0, |plan| plan.rows + plan.changes);
     RecoveryStatus {
+        incomplete_files,
         state,
         problem,
         source: plan
@@ -168,6 +170,7 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
         (BackupMode::Recovery, false) => Some(RestoredBlocks::default()),
         _ => None,
     };
+    let incomplete = blocks.map(|_| server.datanodes().incomplete_files()).unwrap_or_default();
     let read_restored =
         || node.view(|view| backup::read_restored_settings(view.rows()).ok()?).ok()?;
     let restored = has_restore.then(read_restored).flatten();
@@ -183,8 +186,9 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
         closed: admission == Admission::Closed,
         awaits_decision: false,
         upload: upload.as_ref().map(|upload| upload_status(upload, unapplied_target)),
-        recovery: has_restore
-            .then(|| recovery_status(restore.as_ref(), restoring.as_ref(), blocks, differences)),
+        recovery: has_restore.then(|| {
+            recovery_status(restore.as_ref(), restoring.as_ref(), blocks, incomplete, differences)
+        }),
         location: format!("{}/{}", configured.location().ok()?, configured.prefix),
         window: upload.as_ref().and_then(|upload| upload.window).or_else(|| restoring?.window),
         verification: upload

@@ -415,11 +415,13 @@ fn read_only(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
     let (reason, message) = match backup.recovery.as_ref().map(|recovery| recovery.state) {
         Some(RecoveryState::Finished) => {
             let blocks = backup.recovery.as_ref().and_then(|recovery| recovery.blocks);
+            let names = backup.recovery.as_ref().and_then(RecoveryStatus::name_incomplete_files);
+            let names = names.map(|names| format!(" {names}")).unwrap_or_default();
             let offer = backup.recovery.as_ref().and_then(RecoveryStatus::offer);
             let offer = offer.map(|offer| format!(" {offer}")).unwrap_or_default();
             let message = format!(
                 "The restore has finished. Writes fail with error 25021 until {}.mode is \
-                 AsyncUpload or Disabled.{}{}{offer}{}",
+                 AsyncUpload or Disabled.{}{}{names}{offer}{}",
                 inputs.backup.form,
                 skipped_target(reported),
                 cost_of_opening(blocks, inputs),

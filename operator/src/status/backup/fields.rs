@@ -163,6 +163,7 @@ pub fn recovery(
         target_applied_before: _,
         complete: _,
         blocks: _,
+        incomplete_files: _,
         settings_differences: _,
     } = recovery;
     let state = convert::recovery_state(*state);

@@ -103,6 +103,7 @@ pub(crate) fn recovering(state: RecoveryState) -> BackupStatus {
             target_time_ms: None,
             target_applied_before: false,
             settings_differences: None,
+            incomplete_files: Vec::new(),
             complete: None,
             blocks: None,
         }),

@@ -10,7 +10,7 @@ use serde_json::Value;
 pub(super) const MAX_RESPONSE: usize = 256 << 10;
 /// The same for settings, which have the groups of all users, and for other long lists.
 const MAX_LIST: usize = 8 << 20;
-/// The same for events. One command can have thousands of them, each with a long path.
+/// The same for events and losses. An answer can have thousands of them, each with a long path.
 const MAX_EVENTS: usize = 128 << 20;
 /// Maximum length of a text in a status or an error, in characters.
 const MAX_TEXT: usize = 1000;
@@ -25,7 +25,7 @@ pub(super) fn response_limit(path: &str) -> usize {
         "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
         "/v1/blocks/lost-ends" | "/v1/blocks/work" | "/v1/blocks/catalog" => MAX_LIST,
         "/v1/move-out" => MAX_LIST,
-        "/v1/events" => MAX_EVENTS,
+        "/v1/events" | "/v1/losses/search" | "/v1/losses/accept" => MAX_EVENTS,
         _ if path.starts_with("/v1/top/") => MAX_LIST,
         _ => MAX_RESPONSE,
     }

@@ -1,5 +1,7 @@
 //! Runs `metactl restore URL`.
 
+use std::time::Duration;
+
 use anyhow::ensure;
 use clap::Args;
 use metafs_admin_api::{Format, Status};
@@ -14,6 +16,9 @@ use crate::cluster_client::{ClusterClient, ConnectionOptions};
 use crate::formation::{admin_address, form};
 use crate::output::Output;
 use crate::progress::Progress;
+
+/// How long the command waits for the names of incomplete files. DataNodes may start much later.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(45);
 
 #[derive(Args, Debug, Default, PartialEq, Eq)]
 pub struct Request {
@@ -61,6 +66,8 @@ pub async fn run(
     }
     let cluster = cluster.with_all_members().await?;
     let backup = shown.during(watch(&cluster, &shown, waits::for_restore)).await?;
+    let counting = shown.during(watch(&cluster, &shown, waits::for_losses));
+    tokio::time::timeout(COUNT_TIMEOUT, counting).await.ok().transpose()?;
     let mut text = backup_status::recovery(&cluster, false, output).await?;
     ensure!(
         backup.recovery.is_none_or(|restore| !restore.target_applied_before),

@@ -87,6 +87,13 @@ pub fn for_restore(backup: &BackupStatus) -> Option<Wait> {
     })
 }
 
+/// `None`: the leader knows the incomplete files, or only DataNodes can tell.
+pub fn for_losses(backup: &BackupStatus) -> Option<Wait> {
+    let has_store = !backup.blocks.as_ref()?.location.is_empty();
+    (backup.read_only && has_store && backup.recovery.as_ref()?.blocks.is_none())
+        .then(|| Wait::endless("comparing the blocks with the store and the DataNodes"))
+}
+
 /// `None`: the cluster is writable, and the backup has its namespace.
 pub fn for_backup(backup: &BackupStatus) -> Option<Wait> {
     if let Some(wait) = for_restore(backup) {

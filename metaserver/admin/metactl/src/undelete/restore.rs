@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::search::{Search, absolute, set_path};
 use super::text::{self, counted, visible};
+use crate::losses;
 use crate::output::Output;
 use crate::progress::Progress;
 
@@ -64,7 +65,8 @@ impl Options {
             }
             None => error.into(),
         })?;
-        output.show(&tree, text::restored(&tree) + parents_note(create_parents))
+        let warning = losses::warning(leader, Some(tree.target.clone())).await.unwrap_or_default();
+        output.show(&tree, text::restored(&tree) + &warning + parents_note(create_parents))
     }
 }
 
@@ -124,7 +126,7 @@ async fn restore_all(
     progress: &Progress,
     output: Output,
 ) -> anyhow::Result<String> {
-    let mut search = Search::new(leader, wanted);
+    let (top, mut search) = (wanted.path.clone(), Search::new(leader, wanted));
     let (mut deletions, mut files, mut refused) = (0, 0, 0);
     while let Some(DeletedTree { id, path, .. }) = search.next().await? {
         let request = UndeleteRequest { id, path: Some(path), target: None, create_parents };
@@ -143,6 +145,7 @@ async fn restore_all(
     let done = format!("{} with {}", counted(deletions, "deletion"), counted(files, "file"));
     ensure!(refused == 0, "brought back {done}, but not {refused} more");
     ensure!(deletions > 0, "no kept deletion matches");
-    let text = format!("Brought back {done}.\n{}", parents_note(create_parents));
+    let warning = losses::warning(leader, top).await.unwrap_or_default();
+    let text = format!("Brought back {done}.\n{warning}{}", parents_note(create_parents));
     output.show(&json!({"deletions": deletions, "files": files}), text)
 }

@@ -31,7 +31,7 @@ pub(super) fn list(trees: &[DeletedTree]) -> String {
 
 pub(super) fn restored(tree: &DeletedTree) -> String {
     format!(
-        "{} is back as it was at {}: {}, {}.\n",
+        "{} is back from its deletion at {}: {}, {}.\n",
         visible(&tree.target),
         moment::show(tree.deleted_ms),
         counted(tree.files, "file"),

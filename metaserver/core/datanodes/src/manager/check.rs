@@ -6,7 +6,7 @@ use super::backup::Circumstances;
 use super::copies::Attempt;
 use super::round::Round;
 use super::{Findings, Manager, deletions};
-use crate::rules::{self, Holder, Origin, Priority, Surplus};
+use crate::rules::{self, Holder, Origin, Priority, Surplus, objects};
 use crate::state::State;
 
 /// Limit of blocks that are remembered as newer than the namespace.
@@ -36,21 +36,25 @@ impl Manager {
         self.copies.settle(state, id, stored, &holders);
         let is_written_off = self.write_offs.blocks.remove(id);
         let (block, awaits_report) = (stored.map(|own| &own.block), self.first_reports.is_due(id));
-        let circumstances = Circumstances { awaits_report, is_written_off };
+        let is_accepted = block
+            .zip(state.leadership.as_ref())
+            .is_some_and(|(block, own)| objects::is_loss_accepted(block, &holders, &own.board));
+        let circumstances = Circumstances { awaits_report, is_written_off, is_accepted };
         if self.backup.check(state, round, id, block, &holders, circumstances) {
             self.findings.postponed.insert(id);
         }
         let is_only_in_store = self.backup.only_in_store.contains(id);
         if let Some(forecast) = &mut self.forecast {
             let is_in_store = is_only_in_store || self.backup.ends.is_whole(id);
-            forecast.record(id, rules::fate(block, origin, &holders), is_in_store);
+            let fate = rules::fate(block, origin, &holders);
+            forecast.record(id, fate, is_in_store || (is_accepted && fate == rules::Fate::Lost));
         }
         // Only its eviction may take the last replica of a COLD block.
         let is_evicted = tiered == Some(0) && !self.backup.is_evicting(id);
         let reduced = tiered.and(stored).map(|own| StoredBlock { replication: 1, ..own.clone() });
         let needed = reduced.as_ref().or(stored).filter(|_| !is_evicted).filter(
             |StoredBlock { block, .. }| {
-                !is_written_off
+                !(is_written_off || is_accepted)
                     || block.is_being_written()
                     || !rules::is_ruined(&block.block, &holders)
             },
@@ -108,6 +112,10 @@ impl Manager {
             self.findings.missing.set(id, self.backup.fails_unreported(id));
             self.findings.under_replicated.set(id, tiered != Some(0));
         }
+        if is_accepted {
+            self.findings.missing.remove(id);
+            self.findings.corrupt.remove(id);
+        }
         if is_written_off && self.findings.missing.remove(id) {
             self.findings.corrupt.remove(id);
             self.write_offs.blocks.insert(id);
@@ -119,7 +127,9 @@ impl Manager {
             let is_recent = stored.is_some_and(|own| own.is_recent);
             leadership.missing_recent.set(id, is_recent && self.findings.missing.contains(id));
         }
-        if block.is_some_and(|block| block.is_short() && !block.is_being_written()) {
+        if block.is_some_and(|block| {
+            block.is_short() && block.lost_from.is_none() && !block.is_being_written()
+        }) {
             // Its replicas may be good, but a snapshot needs more bytes.
             self.findings.missing.insert(id);
         }
@@ -131,6 +141,7 @@ impl Manager {
         {
             self.findings.unreported.insert(id);
         }
+        self.record_loss(state, round, id, block, &holders);
     }
 
     fn check_removed(&mut self, state: &mut State, round: &Round, id: u64, holders: &[Holder]) {

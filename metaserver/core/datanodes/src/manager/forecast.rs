@@ -15,12 +15,17 @@ use crate::state::State;
 /// Limit of blocks of one fate that a step looks up.
 const STEP: usize = 2048;
 
+/// Limit of files that are named.
+const MAX_NAMED: usize = 10;
+
 /// Blocks, and the files that have them.
 #[derive(Debug, Default)]
 struct Tally {
     blocks: BlockSet,
     /// Inode ids, without those of deleted files.
     files: BlockSet,
+    /// The paths of the first ones.
+    paths: Vec<String>,
     /// The blocks from this id on are not in `files` yet.
     next: u64,
 }
@@ -29,7 +34,7 @@ impl Tally {
     fn set(&mut self, id: u64, is_member: bool) {
         if self.blocks.contains(id) != is_member {
             self.blocks.set(id, is_member);
-            (self.files, self.next) = Default::default();
+            (self.files, self.paths, self.next) = Default::default();
         }
     }
 
@@ -41,9 +46,12 @@ impl Tally {
         for id in self.blocks.from(self.next).take(STEP) {
             if let Some(stored) = view.block_by_id(id)?
                 && !self.files.contains(stored.file)
-                && view.visible_path(stored.file)?.is_some()
+                && let Some(path) = view.visible_path(stored.file)?
             {
                 self.files.insert(stored.file);
+                if self.paths.len() < MAX_NAMED && !self.paths.contains(&path) {
+                    self.paths.push(path);
+                }
             }
             self.next = id.saturating_add(1);
         }
@@ -106,6 +114,10 @@ impl Forecast {
                 Some(view.open_files(0)?.into_iter().map(count).sum::<Result<_, _>>()?);
         }
         Ok(self.result().is_none())
+    }
+
+    pub fn incomplete_files(&self) -> Vec<String> {
+        self.lost.paths.clone()
     }
 
     pub fn result(&self) -> Option<RestoredBlocks> {

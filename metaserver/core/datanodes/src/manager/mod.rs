@@ -15,6 +15,7 @@ mod deletions;
 mod first_reports;
 mod forecast;
 mod held;
+mod losses;
 mod recoveries;
 mod removals;
 mod reserves;
@@ -28,7 +29,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Counters;
-use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::blocks::{Block, BlockChanges};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::GIVE_UP_BLOCK;
 use metafs_namespace::settings::BackupMode;
@@ -110,6 +111,8 @@ pub struct Manager {
     /// Finished blocks whose replicas are being cut back.
     being_cut_back: BlockSet,
     write_offs: WriteOffs,
+    /// Blocks with an accepted loss that this step has found whole.
+    returned: Vec<Block>,
     /// Exists while the namespace is restored, and not open yet.
     forecast: Option<Forecast>,
     topology: Topology,
@@ -164,6 +167,7 @@ impl Manager {
             held: Held::default(),
             being_cut_back: BlockSet::default(),
             write_offs: WriteOffs::default(),
+            returned: Vec::new(),
             forecast: None,
             topology: Topology::default(),
             backup: backup::Backup::default(),
@@ -263,6 +267,7 @@ impl Manager {
         self.publish(&round, is_behind, is_checked && self.census.is_done());
         let mut proposals = self.recoveries.take_proposals();
         proposals.extend(self.backup.take_proposals());
+        proposals.extend(self.take_returned());
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
     }
 
@@ -351,6 +356,8 @@ impl Manager {
                     let needs_check = self.findings.has(id)
                         || self.write_offs.blocks.contains(id)
                         || self.being_cut_back.contains(id)
+                        || stored.block.lost_from.is_some()
+                        || stored.block.is_short()
                         || self.backup.concerns(&stored.block)
                         || self.forecast.as_ref().is_some_and(|forecast| forecast.has(id))
                         || !sieve.is_sound(state, round, stored);
@@ -456,6 +463,9 @@ impl Manager {
             leadership.checks = self.checks;
             leadership.counted_dead = self.lost.blocks.is_empty().then(|| self.topology.dead());
             leadership.restored = self.forecast.as_ref().and_then(Forecast::result);
+            leadership.incomplete =
+                self.forecast.as_ref().map(Forecast::incomplete_files).unwrap_or_default();
+            leadership.board.losses.last_earlier_block.get_or_insert(round.pool.last_block);
             leadership.orphans = orphans;
             leadership.board.report = Some(report);
             leadership.redundancy = redundancy;

@@ -33,7 +33,7 @@ impl Datanodes {
         let (path, settings) = (path::normalize(path)?, view.settings().unwrap_or_default());
         let file = view.file_blocks(&settings.caller(&settings.superuser), &path, 0, 0)?;
         let reason = match file.last.filter(|(_, last)| last.is_being_written()) {
-            None => "it has no unfinished block",
+            None => "it has no unfinished block. metactl losses lists and accepts other losses",
             Some(_) if self.blocks_status().is_none_or(|status| status.paused) => {
                 "the cluster is read-only, or the leader has not checked all blocks yet"
             }

@@ -78,11 +78,6 @@ impl Datanodes {
             && !block.pipeline.iter().flatten().any(|to| state.datanodes.contains_key(&to.datanode))
     }
 
-    /// Returns lost blocks of which the store has the beginning.
-    pub fn partly_stored(&self, limit: usize) -> Vec<u64> {
-        self.with_board(|board| board.partial.from(0).take(limit).collect()).unwrap_or_default()
-    }
-
     /// The workers that serve objects to the clients of this server; empty: it does so itself.
     pub fn workers(&self) -> Vec<SocketAddr> {
         self.state.read().workers.clone()

@@ -15,6 +15,7 @@ pub(crate) fn is_in_store(
     let (id, stamp) = (block.block.id, block.line_stamp());
     let is_possible = stamp <= inherited_stamp
         && block.is_finished()
+        && !block.has_accepted_loss()
         && block.mark.is_none_or(|mark| mark.valid < block.block.length);
     let is_found = || block.is_finished() && board.is_some_and(|own| own.found.contains(id));
     // A reader may need only the beginning of a block whose end is absent.
@@ -54,6 +55,28 @@ pub(crate) fn lacks_replica(block: &FileBlock, holders: &[Holder]) -> bool {
     !block.is_growing()
         && block.block.length > 0
         && !holders.iter().any(|holder| holder.standing.is_live && is_of_use(holder))
+}
+
+/// Whether a live DataNode has the bytes of a block, or can recover it.
+pub(crate) fn has_usable_replica(block: &FileBlock, holders: &[Holder]) -> bool {
+    holders.iter().filter(|own| own.standing.is_live).any(|own| match own.condition(&block.block) {
+        Condition::Good | Condition::Finishing | Condition::Newer => true,
+        Condition::Corrupt => block.is_being_written(),
+        Condition::Outdated => false,
+    })
+}
+
+/// Whether a block with an accepted loss has a good replica or all its objects again.
+pub(crate) fn has_returned(block: &FileBlock, holders: &[Holder]) -> bool {
+    let is_good = |own: &Holder| own.standing.is_live && own.is_good(&block.block);
+    block.has_accepted_loss() && (block.backed_up().is_some() || holders.iter().any(is_good))
+}
+
+/// Whether a block still lacks bytes, and a person has accepted the loss of all of these.
+pub(crate) fn is_loss_accepted(block: &FileBlock, holders: &[Holder], board: &JobBoard) -> bool {
+    block.has_accepted_loss()
+        && !has_returned(block, holders)
+        && block.lost_from.is_some_and(|from| stored_length(block, Some(board)) >= from)
 }
 
 /// Whether a block can be uploaded from a replica. One with a later stamp may be of another line.

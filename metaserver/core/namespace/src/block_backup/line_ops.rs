@@ -129,13 +129,20 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         })
     }
 
-    fn find_block(&mut self, id: u64) -> Result<Option<(BlockOwner, FileBlock)>, RowsError> {
+    pub(crate) fn find_block(
+        &mut self,
+        id: u64,
+    ) -> Result<Option<(BlockOwner, FileBlock)>, RowsError> {
         let Some(owner) = self.row::<BlockOwner>(&keys::block_owner(id))? else { return Ok(None) };
         Ok(Some((owner, self.block(owner.file, owner.index)?)))
     }
 
-    /// Changes the line or the mark of a block, if a file still has it.
-    fn edit_block(&mut self, id: u64, edit: impl FnOnce(&mut FileBlock)) -> Result<(), RowsError> {
+    /// Changes what a block records besides its version, if a file still has it.
+    pub(crate) fn edit_block(
+        &mut self,
+        id: u64,
+        edit: impl FnOnce(&mut FileBlock),
+    ) -> Result<(), RowsError> {
         let Some((BlockOwner { file, index }, before)) = self.find_block(id)? else {
             return Ok(());
         };

@@ -104,7 +104,10 @@ impl FileBlock {
     }
 
     /// Whether the backup in the settings has the [`Self::prefix`] of this row or an earlier one.
+    /// It need not have the bytes of an accepted loss.
     pub fn coverage(&self, wanted: Prefix, eras: &Eras) -> Coverage {
+        let readable = self.lost_from.filter(|_| self.has_accepted_loss()).unwrap_or(u64::MAX);
+        let wanted = Prefix { length: wanted.length.min(readable), ..wanted };
         let is_line = self.line_stamp() == wanted.line;
         let is_own = self.mark.is_some_and(|mark| !mark.is_damaged && eras.is_own(mark.era));
         let reaches = |piece: &Piece| wanted.has(piece) && piece.end >= wanted.length;

@@ -99,6 +99,10 @@ pub struct FileBlock {
     /// What the block backup records besides the mark.
     #[serde(skip)]
     pub line: Option<Box<Line>>,
+    /// A person has accepted the loss of the bytes from here on, also of those that only snapshots
+    /// have recorded; see [`crate::losses`].
+    #[serde(skip)]
+    pub lost_from: Option<u64>,
 }
 
 impl FileBlock {
@@ -108,6 +112,7 @@ impl FileBlock {
         Self {
             block,
             pipeline: None,
+            lost_from: None,
             recovery: None,
             mark: None,
             tier,

@@ -88,7 +88,8 @@ fn check_restore(restore: &RecoveryStatus, is_read_only: bool, found: &mut Found
     let lost = restore.blocks.map_or(0, |blocks| blocks.files_with_lost_blocks);
     if lost > 0 {
         let offer = restore.offer().unwrap_or_default();
-        let text = format!("Blocks are lost in {lost} of the restored files. {offer}");
+        let names = restore.name_incomplete_files().map(|own| own + " ").unwrap_or_default();
+        let text = format!("Blocks are lost in {lost} of the restored files. {names}{offer}");
         found.add(Reason::RestoredFilesLost, text);
     }
 }

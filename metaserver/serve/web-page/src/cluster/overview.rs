@@ -98,6 +98,9 @@ async fn gather(
 
 /// The visitor may have no right to know these paths, which the verdict would repeat.
 fn without_paths(mut status: Status) -> Status {
+    if let Some(restore) = status.backup.as_mut().and_then(|backup| backup.recovery.as_mut()) {
+        restore.incomplete_files.clear();
+    }
     if let Some(blocks) = status.backup.as_mut().and_then(|backup| backup.blocks.as_mut()) {
         blocks.tiered_trees.clear();
         blocks.drain_waits_for.clear();

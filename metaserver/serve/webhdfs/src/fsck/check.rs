@@ -187,7 +187,16 @@ impl Fsck {
         let health = self.backend.datanodes().health(&stored.block, replication, Instant::now());
         let is_in_progress = stored.is_being_written()
             && !self.backend.datanodes().is_recent_block_missing(stored.block.id);
+        let known = self.backend.datanodes();
+        let store_fault = match known.lost_blocks(stored.block.id, 1) == [stored.block.id] {
+            true => self
+                .backend
+                .peek(|view| Ok(view.eras()?))
+                .and_then(|eras| known.store_fault(&eras, stored)),
+            false => None,
+        };
         CheckedBlock {
+            store_fault,
             pool: &self.pool,
             stored,
             is_in_progress,

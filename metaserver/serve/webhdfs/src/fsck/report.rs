@@ -2,6 +2,7 @@
 //!
 //! The texts are those of HDFS (`NamenodeFsck`), because scripts search for them.
 
+use metafs_datanodes::losses::Obstacle;
 use metafs_datanodes::{BlockHealth, DatanodeInfo, Location};
 use metafs_frontend::walk::Entry;
 use metafs_namespace::blocks::{Block, FileBlock};
@@ -10,7 +11,8 @@ use super::options::Options;
 use super::policies::PolicySummary;
 
 pub(super) const LOST_LAST_BLOCK: &str = "The file stays open until a DataNode returns with its \
-    last block. To close it without that block, run metactl datanodes give-up-block.";
+    last block. To close it without that block, run metactl losses PATH --accept, which \
+    replaces give-up-block.";
 
 /// A block with the state of its replicas.
 pub(super) struct CheckedBlock<'a> {
@@ -20,6 +22,8 @@ pub(super) struct CheckedBlock<'a> {
     pub(super) is_in_progress: bool,
     /// It has an object, so it is readable without a replica.
     pub(super) is_in_store: bool,
+    /// Why that object cannot be read now.
+    pub(super) store_fault: Option<Obstacle>,
     pub(super) replication: usize,
     pub(super) health: BlockHealth,
 }
@@ -31,6 +35,8 @@ enum State {
     /// All its replicas are damaged.
     Corrupt,
     Missing,
+    /// It lacks bytes, and a person has accepted that.
+    Accepted,
 }
 
 impl CheckedBlock<'_> {
@@ -43,6 +49,7 @@ impl CheckedBlock<'_> {
             _ if self.is_in_progress => State::BeingWritten,
             _ if self.is_in_store => State::Readable,
             (1.., _) => State::Readable,
+            _ if self.stored.has_accepted_loss() => State::Accepted,
             (0, 1..) => State::Corrupt,
             (0, 0) => State::Missing,
         }
@@ -55,7 +62,11 @@ impl CheckedBlock<'_> {
     /// Describes what is wrong with the block, unless it is missing: those are summed up.
     pub(super) fn problem(&self) -> Option<String> {
         let Self { pool, stored: FileBlock { block, .. }, replication, health, .. } = self;
+        if let Some(fault) = self.store_fault {
+            return Some(format!("UNREADABLE block blk_{}: {}.", block.id, fault.text()));
+        }
         match self.state() {
+            State::Accepted => Some(format!("ACCEPTED LOSS of bytes of blk_{}.", block.id)),
             State::Corrupt => Some(format!("CORRUPT blockpool {pool} block blk_{}", block.id)),
             State::Readable if self.replicas() < *replication => Some(format!(
                 " Under replicated {pool}:{block}. Target Replicas is {replication} but found {} \
@@ -76,7 +87,9 @@ impl CheckedBlock<'_> {
         let state = match self.state() {
             State::BeingWritten => format!("Expected_repl={}", replicas.len()),
             State::Missing => "MISSING!".to_owned(),
-            State::Readable | State::Corrupt => format!("Live_repl={}", self.health.in_service),
+            State::Readable | State::Corrupt | State::Accepted => {
+                format!("Live_repl={}", self.health.in_service)
+            }
         };
         let place = |Location { datanode, storage, kind, .. }: &Location| {
             let kind = kind.name();
@@ -102,7 +115,7 @@ impl CheckedBlock<'_> {
              No. of corrupted Replica: {}\n",
             self.replication, health.in_service, health.leaving, health.corrupt
         );
-        if self.is_lost() {
+        if self.is_lost() || self.state() == State::Accepted {
             return text + &format!("Block blk_{id} has no good replica, and is CORRUPT\n");
         }
         for Location { datanode, .. } in replicas {
@@ -167,6 +180,7 @@ pub(super) struct Totals {
     files: Amount,
     inline_files: usize,
     corrupt_files: usize,
+    accepted_blocks: usize,
     blocks: Amount,
     missing: Amount,
     corrupt: Amount,
@@ -182,12 +196,17 @@ impl Totals {
     pub(super) fn add_file(&mut self, length: u64, blocks: &[CheckedBlock<'_>]) {
         self.files.add(length);
         self.inline_files += usize::from(blocks.is_empty() && length > 0);
-        self.corrupt_files += usize::from(blocks.iter().any(CheckedBlock::is_lost));
+        let is_stranded = blocks.iter().any(|own| own.store_fault == Some(Obstacle::FormerStore));
+        self.corrupt_files += usize::from(is_stranded || blocks.iter().any(CheckedBlock::is_lost));
         for block in blocks {
             let Block { length, .. } = block.stored.block;
             let (replicas, expected) = (block.replicas(), block.replication);
             match block.state() {
                 State::BeingWritten => continue,
+                State::Accepted => {
+                    self.accepted_blocks += 1;
+                    continue;
+                }
                 State::Missing => self.missing.add(length),
                 State::Corrupt => self.corrupt.add(length),
                 State::Readable => {
@@ -239,6 +258,9 @@ impl Totals {
             if *count > 0 {
                 lines.push(format!("  {name} BLOCKS:\t{count}\n  {name} SIZE:\t\t{bytes} B"));
             }
+        }
+        if self.accepted_blocks > 0 {
+            lines.push(format!("  ACCEPTED LOSSES:\t{}", self.accepted_blocks));
         }
         if self.suspect_blocks > 0 {
             lines.push(format!("  SUSPECT BLOCKS:\t{}", self.suspect_blocks));

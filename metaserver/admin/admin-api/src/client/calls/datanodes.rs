@@ -4,7 +4,9 @@ use metafs_namespace::settings::DatanodeSettings;
 use reqwest::Method;
 
 use crate::client::{Client, ClientError};
-use crate::{DatanodesStatus, Done, GiveUpRequest, GivenUp, LostEnds, Orphans, SafeMode};
+use crate::{
+    DatanodesStatus, Done, GiveUpRequest, GivenUp, LossRequest, Losses, LostEnds, Orphans, SafeMode,
+};
 
 impl Client {
     /// Gets what the server knows about DataNodes and blocks. Long texts in it are truncated.
@@ -35,6 +37,16 @@ impl Client {
         self.call(Method::DELETE, "/v1/orphans", None::<&()>).await
     }
 
+    /// Lists a page of losses. With `accepts`, accepts those that have no obstacle.
+    pub async fn losses(
+        &self,
+        request: &LossRequest,
+        accepts: bool,
+    ) -> Result<Losses, ClientError> {
+        let path = if accepts { "/v1/losses/accept" } else { "/v1/losses/search" };
+        self.for_scans().call(Method::POST, path, Some(request)).await
+    }
+
     /// Closes an open file without its last block, which must be missing.
     pub async fn give_up_block(&self, path: String) -> Result<GivenUp, ClientError> {
         self.call(Method::POST, "/v1/blocks/give-up", Some(&GiveUpRequest { path })).await
@@ -43,7 +55,7 @@ impl Client {
     /// Lists the restored files whose unfinished last block is lost. With `cuts`, closes them.
     ///
     /// # Errors
-    /// If the cluster is not restored. With `cuts`, also if it is read-only.
+    /// With `cuts`, if the cluster is read-only.
     pub async fn lost_ends(&self, cuts: bool) -> Result<LostEnds, ClientError> {
         let method = if cuts { Method::DELETE } else { Method::GET };
         self.call(method, "/v1/blocks/lost-ends", None::<&()>).await

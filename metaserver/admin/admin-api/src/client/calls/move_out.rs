@@ -8,8 +8,8 @@ use crate::client::{Client, ClientError};
 use crate::move_out::{CancelRequest, HandOverRequest, MoveOutStatus, StopRequest, Stopped};
 
 impl Client {
-    /// Returns a client for calls that read all inline files.
-    fn for_scans(&self) -> Self {
+    /// Returns a client for calls that read many rows, or wait for the store.
+    pub(super) fn for_scans(&self) -> Self {
         Self { timeout: self.timeout.max(SCAN_TIMEOUT), ..self.clone() }
     }
 

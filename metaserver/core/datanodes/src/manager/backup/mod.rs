@@ -8,6 +8,7 @@ mod ends;
 mod evictions;
 mod failures;
 mod gate;
+mod losses;
 mod orders;
 mod rechecks;
 mod results;
@@ -73,6 +74,8 @@ pub(super) struct Circumstances {
     pub awaits_report: bool,
     /// It is lost, and its file is deleted.
     pub is_written_off: bool,
+    /// See [`objects::is_loss_accepted`].
+    pub is_accepted: bool,
 }
 
 #[derive(Debug, Default)]
@@ -92,6 +95,8 @@ pub(super) struct Backup {
     damaged: BlockSet,
     /// Blocks of deleted files that have lost their object, and have no replica either.
     lost_deleted: BlockSet,
+    /// Blocks of which nothing is left, as a person has accepted.
+    accepted: BlockSet,
     pub only_in_store: BlockSet,
     /// Those of `only_in_store` that should have a replica.
     loading: BlockSet,
@@ -258,6 +263,8 @@ impl Backup {
         if block.is_none() {
             self.archived.forget(board, id);
         }
+        let accepted = block.filter(|_| circumstances.is_accepted);
+        self.set_accepted(board, id, accepted.is_some_and(|own| own.stored_length() == 0));
         let is_in_store =
             block.is_some_and(|block| objects::is_in_store(block, inherited_stamp, Some(board)));
         let is_given_up = circumstances.is_written_off && lacks_replica && !is_in_store;
@@ -285,8 +292,8 @@ impl Backup {
             Some(block) => self.ends.insert((&self.context, round), board, block, is_probed),
             None => self.ends.remove(id),
         }
-        let has_beginning = block.is_some_and(|block| board.beginning(block) > 0);
-        board.partial.set(id, lacks_replica && is_absent && has_beginning);
+        let remainder = accepted.and_then(FileBlock::backed_up_part);
+        let counted = if accepted.is_some() { remainder.as_ref() } else { counted };
         let is_intact = block.is_some_and(|block| uploads::has_intact_mark(state, block));
         self.count(id, counted, (is_intact, is_absent), round.now);
         if !was_damaged
@@ -433,7 +440,7 @@ impl Backup {
             has_backlog: self.waiting.has_backlog(),
             examples: [&self.damaged, &self.waiting.blocks]
                 .map(|set| set.from(0).take(EXAMPLES).collect()),
-            has_doubts: !self.doubted.is_empty()
+            has_doubts: self.awaits_checks()
                 || self.has_uncounted_checks
                 || self.archived.is_replacing(),
         }

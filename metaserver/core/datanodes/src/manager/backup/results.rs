@@ -98,6 +98,9 @@ impl Backup {
     ) -> Option<PieceList> {
         let id = job.block.id;
         self.waiting.end_job(id, matches!(result, JobResult::Stored(_) | JobResult::Pieces(_)));
+        if self.record_answer(board, job, &result) {
+            return None;
+        }
         if result.is_archived() {
             self.forget_failures(id);
             self.has_uncounted_checks |= self.doubted.remove(id);

@@ -9,6 +9,7 @@ mod counts;
 mod garbage;
 mod histories;
 mod invariants;
+mod losses;
 mod marks;
 mod pieces;
 mod races;

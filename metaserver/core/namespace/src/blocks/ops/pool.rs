@@ -34,7 +34,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.if_allowed(Action::Maintain, |b| b.commit_recovery(*block))
             }
             BlockOp::GiveUp(block) => {
-                self.if_allowed(Action::Maintain, |b| b.give_up_block(*block))
+                self.if_allowed(Action::Maintain, |b| b.give_up_block(*block, false))
+            }
+            BlockOp::AcceptLosses(losses) => {
+                self.if_allowed(Action::Maintain, |b| b.accept_losses(losses))
+            }
+            BlockOp::ForgetLosses(blocks) => {
+                self.if_allowed(Action::Maintain, |b| b.forget_losses(blocks))
             }
             BlockOp::SetSettings(settings) => {
                 settings.check()?;

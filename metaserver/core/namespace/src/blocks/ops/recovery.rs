@@ -102,7 +102,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.keep_blocks(&ids(&file.ancestors), &file.inode, index, length)
     }
 
-    pub(super) fn give_up_block(&mut self, block: Block) -> Result<Reply, Failure> {
+    /// `is_accepted`: it takes any last block, whatever snapshots lose with it.
+    pub(crate) fn give_up_block(
+        &mut self,
+        block: Block,
+        is_accepted: bool,
+    ) -> Result<Reply, Failure> {
         if self.overlay.raw(&keys::block_owner(block.id))?.is_none() {
             return Ok(Reply::Done);
         }
@@ -110,10 +115,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let mut stored = self.block(id, index)?;
         let (file, is_kept) = self.recovered_file(id, block)?;
         // Snapshots keep their length, so a cut for them alone must leave all their bytes.
-        let has_unstored_end = index + 1 == file.inode.block_count()
-            && (!is_holder(id) || stored.is_stored_for_snapshots())
+        let has_unstored_end = (!is_holder(id) || stored.is_stored_for_snapshots())
             && stored.backed_up_part().is_some_and(|part| part.block.length < block.length);
-        if stored.block != block || !(stored.is_being_written() || has_unstored_end) {
+        let is_end = index + 1 == file.inode.block_count() && (is_accepted || has_unstored_end);
+        if stored.block != block || !(stored.is_being_written() || is_end) {
             return fail(ErrorKind::Io, format!("{block} has changed, and was not given up"));
         }
         if let Some(source) = stored.copy_of() {

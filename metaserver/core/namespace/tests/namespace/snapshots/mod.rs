@@ -4,6 +4,7 @@ mod calls;
 mod copy;
 mod cost;
 mod counts;
+mod losses;
 mod random;
 
 use metafs_namespace::blocks::{Block, Target};
@@ -15,7 +16,11 @@ use crate::fs::*;
 
 /// A namespace with a block pool and the snapshottable directory `/r`.
 fn with_root() -> Fs {
-    let mut fs = Fs::formed(Some(Format::V5), Settings::default());
+    with_root_at(Format::V5)
+}
+
+fn with_root_at(format: Format) -> Fs {
+    let mut fs = Fs::formed(Some(format), Settings::default());
     fs.apply(Op::CreateBlockPool(Box::new(block_pool()))).unwrap();
     fs.must(mkdirs("/r"));
     fs.must(allow("/r"));

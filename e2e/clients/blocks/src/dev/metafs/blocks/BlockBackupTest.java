@@ -221,11 +221,16 @@ public class BlockBackupTest extends ClusterTest {
     backup.store = backup.directory("others");
     backup.restore();
     assertField(backup.losses(), "filesWithLostBlocks", 3);
+    assertTrue(servers.metactl("recovery").contains("/lost"));
     assertTrue(client.fsck("/ -list-corruptfileblocks").out().contains("/lost"));
     assertFiles();
     backup.enable();
     eventually(() -> assertTrue(servers.metactl("recovery cut-lost").contains("/log")));
     servers.change("recovery cut-lost --yes", "the cluster is read-only");
+    assertTrue(servers.metactl("losses").contains("/lost"));
+    servers.change("losses /lost --accept");
+    servers.awaitBlocks("missing", 0);
+    assertTrue(client.fsck("/lost").out().contains("ACCEPTED LOSS"));
     client.shell("-rm -skipTrash /lost");
     backup.awaitStored();
     assertTrue(FileUtil.fullyDelete(former));

@@ -1,0 +1,218 @@
+//! `metactl losses`: lists the files that have lost bytes, and accepts that.
+
+use std::collections::BTreeSet;
+use std::io::Write as _;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, bail};
+use metafs_admin_api::{Client, Loss, LossRequest, LossState};
+use serde_json::json;
+
+use crate::cluster_client::ClusterClient;
+use crate::output::Output;
+use crate::progress::Progress;
+use crate::render::{counted, table, visible};
+
+/// How long the command waits for a leader that does not know all losses yet.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(45);
+/// A longer table is printed in parts.
+const MAX_ROWS: usize = 10_000;
+
+#[derive(clap::Args, Debug)]
+pub struct Args {
+    /// Only files at or below this path, with their snapshots and their deleted predecessors.
+    path: Option<String>,
+    /// Accept the losses, so that they no longer count as problems. Lost ends are cut off their
+    /// files, which cannot be undone. Other files keep their length, and reads of lost bytes fail.
+    #[arg(long)]
+    accept: bool,
+    /// Also accept the loss of what is only in a former store that does not answer.
+    #[arg(long, requires = "accept")]
+    give_up_store: bool,
+    /// Also list the losses that were accepted earlier.
+    #[arg(long)]
+    all: bool,
+}
+
+#[derive(Default)]
+struct Report {
+    /// Those that are not printed yet.
+    files: Vec<Loss>,
+    lost: u64,
+    accepted: u64,
+    accepted_before: u64,
+    obstacles: BTreeSet<String>,
+    waits_for: Option<String>,
+}
+
+pub async fn run(cluster: &ClusterClient, args: Args, output: Output) -> anyhow::Result<String> {
+    let (leader, mut report) = (cluster.wait_for_leader().await?.1, Report::default());
+    let progress = Progress::new("looking for losses");
+    let result = progress.during(report.collect(&leader, &args, output, &progress)).await;
+    let value = json!({"files": report.files, "acceptedBefore": report.accepted_before, "waitsFor": report.waits_for});
+    let result = result.and_then(|()| report.verdict(args.accept));
+    let summary = report.summary(args.accept, result.is_ok());
+    let text = output.show(&value, rows(&report.files) + &summary)?;
+    if result.is_err() {
+        // No later call lists the files that are cut already.
+        write!(std::io::stdout(), "{text}")?;
+    }
+    result.map(|()| text)
+}
+
+impl Report {
+    async fn collect(
+        &mut self,
+        leader: &Client,
+        args: &Args,
+        output: Output,
+        progress: &Progress,
+    ) -> anyhow::Result<()> {
+        let mut request = LossRequest {
+            path: args.path.clone(),
+            cursor: Some(u64::MAX),
+            give_up_store: args.give_up_store,
+        };
+        let (start, failed) =
+            (Instant::now(), "cannot get the losses, which leaders list from version 0.4.0 on");
+        while let Some(wait) = leader.losses(&request, false).await.context(failed)?.waits_for
+            && start.elapsed() < CHECK_TIMEOUT
+        {
+            progress.set(format!("waiting, because {wait}"));
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
+        request.cursor = None;
+        loop {
+            let work = if args.accept { "asking the store once more" } else { "listing" };
+            progress.set(format!("{work}; {} so far", counted(self.lost + self.accepted, "path")));
+            let page = leader.losses(&request, args.accept).await?;
+            page.files.into_iter().for_each(|loss| self.add(loss, args.all));
+            (self.waits_for, request.cursor) =
+                (self.waits_for.take().or(page.waits_for), page.next);
+            if page.next.is_none() {
+                return Ok(());
+            }
+            if output == Output::Table && self.files.len() >= MAX_ROWS {
+                write!(std::io::stdout(), "{}", rows(&std::mem::take(&mut self.files)))?;
+            }
+        }
+    }
+
+    fn add(&mut self, loss: Loss, lists_all: bool) {
+        let count = match loss.state {
+            LossState::Lost => &mut self.lost,
+            LossState::Accepted => &mut self.accepted,
+            LossState::AcceptedBefore => &mut self.accepted_before,
+        };
+        *count += 1 + loss.more_snapshots;
+        self.obstacles.extend(loss.obstacle.clone());
+        if lists_all || loss.state != LossState::AcceptedBefore {
+            self.files.push(loss);
+        }
+    }
+
+    fn verdict(&self, accepts: bool) -> anyhow::Result<()> {
+        match &self.waits_for {
+            _ if accepts && self.lost > 0 => {
+                bail!("the loss of {} was not accepted", counted(self.lost, "path"))
+            }
+            Some(wait) if self.lost + self.accepted == 0 => {
+                bail!("losses may not show, because {wait}")
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn summary(&self, accepts: bool, is_complete: bool) -> String {
+        let mut text = match (self.accepted, self.lost) {
+            (0, 0) if is_complete => "The leader knows of no loss to accept.\n".to_owned(),
+            (0, lost @ 1..) if !accepts => format!(
+                "Bytes cannot be read in {}. Nothing was changed. If their DataNodes and objects \
+                 are gone for good, add --accept. A cut cannot be undone.\n",
+                counted(lost, "path")
+            ),
+            (0, _) => String::new(),
+            (accepted, _) => format!("Accepted the loss of {}.\n", counted(accepted, "path")),
+        };
+        for obstacle in &self.obstacles {
+            text += &format!("A loss waits, because {obstacle}.\n");
+        }
+        if let Some(wait) = self.waits_for.as_ref().filter(|_| is_complete) {
+            text += &format!("More losses may show later, because {wait}.\n");
+        }
+        if self.accepted_before > 0 {
+            let paths = counted(self.accepted_before, "path");
+            text += &format!("The loss of {paths} was accepted earlier; --all lists such paths.\n");
+        }
+        text
+    }
+}
+
+fn rows(files: &[Loss]) -> String {
+    let row = |loss: &Loss| {
+        let state = match loss.state {
+            LossState::Lost if loss.obstacle.is_some() => "waits",
+            LossState::Lost => "lost",
+            LossState::Accepted | LossState::AcceptedBefore => "accepted",
+        };
+        let note = match (loss.deletion, loss.more_snapshots) {
+            (Some(id), _) => format!(" (kept deletion {id})"),
+            (None, 0) => String::new(),
+            (None, more) => format!(" (and {})", counted(more, "more snapshot")),
+        };
+        let cut_to = loss.cut_to.map_or("-".to_owned(), |length| length.to_string());
+        vec![
+            state.to_owned(),
+            loss.lost_bytes.to_string(),
+            cut_to,
+            loss.block.clone(),
+            visible(&loss.path) + &note,
+        ]
+    };
+    let header = ["STATE", "LOST AT LEAST", "CUT TO", "FIRST BLOCK", "PATH"];
+    if files.is_empty() {
+        String::new()
+    } else {
+        table(&header, &Vec::from_iter(files.iter().map(row)))
+    }
+}
+
+/// Warns if the leader knows of a live file at or below `path` that lacks bytes.
+pub async fn warning(leader: &Client, path: Option<String>) -> Option<String> {
+    let mut request = LossRequest { path, ..LossRequest::default() };
+    loop {
+        // A leader of version 0.3.0 has no such list.
+        let page = leader.losses(&request, false).await.ok()?;
+        let is_live = |loss: &&Loss| loss.deletion.is_none() && !loss.path.contains("/.snapshot/");
+        if let Some(loss) = page.files.iter().find(is_live) {
+            let path = visible(&loss.path);
+            return Some(format!(
+                "Bytes of {path} are lost or cannot be read. `metactl losses --all` lists all such files.\n"
+            ));
+        }
+        request.cursor = Some(page.next?);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_acceptance_fails_and_says_why_if_a_loss_waits() {
+        let (mut report, loss) =
+            (Report::default(), Loss { path: "/a\nb".into(), ..Loss::default() });
+        report.add(Loss { state: LossState::AcceptedBefore, ..loss.clone() }, false);
+        assert!(report.files.is_empty() && report.verdict(true).is_ok());
+        report.add(
+            Loss { obstacle: Some("it is archived".into()), deletion: Some(7), ..loss },
+            false,
+        );
+        assert!(rows(&report.files).contains("/a\\nb (kept deletion 7)"));
+        assert!(report.summary(true, false).starts_with("A loss waits, because it is archived."));
+        assert_eq!(
+            report.verdict(true).unwrap_err().to_string(),
+            "the loss of 1 path was not accepted"
+        );
+    }
+}

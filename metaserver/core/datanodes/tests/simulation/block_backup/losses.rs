@@ -1,0 +1,74 @@
+//! What a person can accept, and what follows from it.
+
+use metafs_datanodes::losses::{LostFile, Obstacle, Premises};
+use metafs_namespace::Op;
+use metafs_namespace::command::BlockOp;
+
+use super::marks::with_block;
+use super::{blocks, status, wipe};
+use crate::cluster::{Cluster, DEAD_AFTER};
+
+fn loss(cluster: &Cluster, id: u64, gives_up_store: bool) -> Option<LostFile> {
+    let (file, premises) =
+        (cluster.stored(id)?.file, Premises { gives_up_store, inherited_stamp: 0 });
+    cluster.known().lost_file(&cluster.view(), file, premises, cluster.now).unwrap()
+}
+
+fn accept(cluster: &mut Cluster, id: u64) {
+    let plan = loss(cluster, id, true).unwrap().plan();
+    cluster.manage(BlockOp::AcceptLosses(plan));
+}
+
+fn problems(cluster: &Cluster) -> u64 {
+    let own = status(cluster);
+    let blocks = own.damaged_blocks + own.waiting_blocks + own.borrowed_blocks;
+    cluster.status().missing + blocks + u64::from(own.problem.is_some())
+}
+
+#[test]
+fn an_accepted_loss_is_no_problem_and_ends_when_the_object_returns() {
+    let (mut cluster, mut store, id) = with_block();
+    let objects = std::mem::take(&mut store.objects);
+    wipe(&mut cluster);
+    store.run(&mut cluster, DEAD_AFTER + 20);
+    assert!(problems(&cluster) > 0);
+    accept(&mut cluster, id);
+    store.run(&mut cluster, 10);
+    assert_eq!((problems(&cluster), loss(&cluster, id, false).unwrap().plan()), (0, vec![]));
+    store.objects = objects;
+    store.run(&mut cluster, DEAD_AFTER + 20);
+    assert_eq!((blocks(&cluster)[0].lost_from, cluster.holders(id)), (None, vec![0]));
+}
+
+#[test]
+fn a_lost_append_is_cut_to_its_stored_bytes_only_when_its_datanode_is_dead() {
+    let (mut cluster, mut store, id) = with_block();
+    cluster.append(id, false);
+    cluster.run(2);
+    cluster.datanodes[0].kill();
+    store.run(&mut cluster, DEAD_AFTER - 5);
+    assert!(loss(&cluster, id, false).is_none());
+    store.run(&mut cluster, 70);
+    let plan = loss(&cluster, id, false).unwrap().plan();
+    assert_eq!(Vec::from_iter(plan.iter().map(|own| (own.kept, own.cuts))), [(100, true)]);
+}
+
+#[test]
+fn a_failing_store_is_given_up_only_if_it_is_a_former_one_and_on_request() {
+    let (mut cluster, mut store, id) = with_block();
+    store.is_down = true;
+    wipe(&mut cluster);
+    store.run(&mut cluster, DEAD_AFTER + 20);
+    let lost = loss(&cluster, id, true).unwrap();
+    assert_eq!((lost.obstacle(), lost.plan()), (Some(Obstacle::Store), vec![]));
+
+    let mut settings = (*cluster.view().settings().unwrap()).clone();
+    settings.backup.as_mut().unwrap().prefix = "other".into();
+    cluster.apply(Op::SetSettings(Box::new(settings))).unwrap();
+    cluster.known().ask_store_for(&[id]);
+    store.run(&mut cluster, 70);
+    assert_eq!(loss(&cluster, id, false).unwrap().obstacle(), Some(Obstacle::FormerStore));
+    accept(&mut cluster, id);
+    store.run(&mut cluster, 70);
+    assert_eq!(problems(&cluster), 0);
+}
