@@ -277,7 +277,8 @@ impl Versions {
         let (Selection { order, with_latest, only }, summary) =
             (&self.selection, &mut self.summary);
         let (is_latest, valid) = (until_ms == LATEST, row.mark.map_or(0, |mark| mark.valid));
-        summary.unmarked += u64::from(is_latest && valid < row.prefix().length);
+        summary.unmarked +=
+            u64::from(is_latest && valid < row.prefix().length && !row.has_accepted_loss());
         let is_selected =
             (*with_latest || !is_latest || row.mark.is_some_and(|own| own.is_damaged))
                 && only.as_ref().is_none_or(|ids| ids.contains(&row.block.id));

@@ -89,6 +89,10 @@ impl Comparison {
         let unknown = || StoreErrorKind::Rejected.error(format!("blk_{id} has an unknown era"));
         let era = self.eras[period].get(list.era).ok_or_else(unknown)?.name;
         self.newer.was_damaged |= list.damaged_from.is_some();
+        if row.lost_from == Some(0) && list.damaged_from.is_some() {
+            // A person has accepted its loss.
+            return Ok(());
+        }
         if until_ms != LATEST && (self.newer.was_damaged || !self.own.contains(&era)) {
             self.tally.skipped += u64::from(is_newest);
             return Ok(());

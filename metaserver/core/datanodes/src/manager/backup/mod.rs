@@ -277,7 +277,7 @@ impl Backup {
         let was_damaged = self.damaged.contains(id) || self.lost_deleted.contains(id);
         let mark = block.filter(|own| is_given_up && can_be_checked(own)).and_then(|own| own.mark);
         let is_lost = mark.is_some_and(|own| own.is_damaged && self.context.eras.is_own(own.era));
-        self.lost_deleted.set(id, is_lost && self.context.is_enabled);
+        self.lost_deleted.set(id, is_lost && self.context.is_enabled && accepted.is_none());
         // Its object may be put back.
         if checkable.is_none() && !self.lost_deleted.contains(id) {
             self.doubted.remove(id);
