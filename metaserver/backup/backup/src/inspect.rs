@@ -135,7 +135,7 @@ fn outline_of(meta: &Meta) -> Contents {
         owner: meta.owner.cluster.clone(),
         activity: meta.owner.activity,
         blocks: meta.blocks.clone(),
-        complete: None,
+        complete: meta.latest_point().map(|point| point.time()),
         heartbeat: (meta.revision, meta.owner.nonce),
         backup: meta.backup().map(|(base, chain)| without_totals(base, chain)),
         replaced: replaced.map(|old| (without_totals(&old.base, &old.chain), old.age_ms)).collect(),

@@ -49,7 +49,9 @@ pub use credentials::{CredentialFiles, read_credential};
 pub use frame::{DamagedRow, Position, Totals};
 pub use inspect::{Backup, Contents, inspect, kept_history, outline};
 pub use manage::{ManageError, delete_replaced, reinstate};
-pub use meta::{Activity, BlockObjects, Clocks, Cluster, Gap, Horizon, Owner, Target};
+pub use meta::{
+    Activity, BlockObjects, Clocks, Cluster, Gap, Horizon, ObjectPin, Owner, Point, Target,
+};
 pub use owner::foreign_table;
 pub use pack::{Change, MAX_BLOB, RowTooLarge};
 pub use restore::last_good::{explain as explain_damage, last_good_ms};
@@ -65,5 +67,8 @@ pub use traits::{
     ChangeLogCoverage, Chunk, Cursor, Plan, ReplicaError, RestoreProgress, Sink, Snapshot,
     SnapshotRead, Source,
 };
-pub use upload::{SnapshotError, UploadConfig, UploadOutcome, release, run_upload, track_lag};
+pub use upload::{
+    NAMESPACE_DAMAGED, PointExchange, PointKind, SnapshotError, UploadConfig, UploadOutcome,
+    release, run_upload, track_lag,
+};
 pub use witness::Witness;

@@ -3,11 +3,11 @@
 //! Times are in ms since the epoch unless stated otherwise.
 
 use metafs_types::{
-    Backup, BackupDamage, BackupOwner, BackupVerification, Progress, RecoveryState, RestoreWindow,
-    UploadPhase,
+    Backup, BackupDamage, BackupOwner, BackupVerification, CompleteTime, Progress, RecoveryState,
+    RestoreWindow, UploadPhase,
 };
 
-use crate::meta::{BlockObjects, Findings, Meta};
+use crate::meta::{BlockObjects, Findings, Meta, ObjectPin};
 use crate::retry::Outage;
 
 pub use crate::meta::Moment;
@@ -92,6 +92,12 @@ pub struct UploadStatus {
     pub blocks: Option<BlockObjects>,
     /// Why objects that no file needs have not expired, for people.
     pub objects_kept_by: Vec<String>,
+    /// They belong to the horizon in [`Self::blocks`].
+    pub pins: Vec<ObjectPin>,
+    /// The latest complete time that the store has recorded for this cluster.
+    pub complete: Option<CompleteTime>,
+    /// Why the store's record withdraws it.
+    pub withdrawn: Option<String>,
 }
 
 impl UploadStatus {
@@ -108,13 +114,16 @@ impl UploadStatus {
         changed
     }
 
-    /// Shows the window of `meta`, and what the verifications have found.
+    /// Shows the window and the complete time of `meta`, and what the verifications have found.
     pub(crate) fn set_history(&mut self, meta: &Meta, findings: &Findings) {
         let shown_ms = self.window.map_or(i64::MIN, |window| window.latest_ms);
         self.window = meta.earliest_ms().zip(meta.backup()).map(|(earliest_ms, (_, chain))| {
             let earliest_ms = meta.with_objects_from(earliest_ms);
             RestoreWindow { earliest_ms, latest_ms: chain.time_ms.max(earliest_ms).max(shown_ms) }
         });
+        let is_own = meta.is_backup_of(&meta.owner.cluster);
+        self.complete = meta.latest_point().filter(|_| is_own).map(|point| point.time());
+        self.withdrawn = meta.points.withdrawn.clone().filter(|_| is_own);
         self.history_ms = meta.history.retention_ms;
         self.verification.last_success_ms = findings.last_success_ms;
         self.verification.damage = findings.damage.as_ref().map(|damage| BackupDamage {

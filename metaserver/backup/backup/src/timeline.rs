@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use metafs_types::RestoreWindow;
 
 use crate::frame::{Commit, DamagedRow, Position, TAG_SEAL};
-use crate::meta::{BaseBackup, Chain, Meta, Run};
+use crate::meta::{BaseBackup, Chain, Meta, Point, Run};
 use crate::read;
 use crate::retry::Retrier;
 use crate::store::{Key, Store};
@@ -102,6 +102,18 @@ pub async fn at(
     }
     let last = last.ok_or_else(no_state)?;
     Ok(RestorePoint { base: base.clone(), chain: chain.ending_at(last.position), last })
+}
+
+/// The state of a complete time.
+pub async fn of_point(
+    store: &dyn Store,
+    retrier: &Retrier,
+    meta: &Meta,
+    point: &Point,
+) -> Result<RestorePoint, DamagedRow> {
+    let (base, chain) = meta.backup_with(point).ok_or_else(|| lacks("the complete time"))?;
+    let chain = chain.closed_from(base.start).ending_at(point.position);
+    RestorePoint::end_of(store, retrier, base, &chain).await
 }
 
 /// The earliest time that the complete backup restores: its journal has reached its newest row.

@@ -11,12 +11,14 @@ use bytes::Bytes;
 use metafs_format::{Format, form};
 use metafs_namespace::backup::UploadProgress;
 use metafs_namespace::block_backup::Eras;
+use metafs_namespace::block_ids::Counters;
+use metafs_namespace::features::COMPLETE_TIME;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{oneshot, watch};
 
 use crate::frame::{Position, Totals};
 use crate::inspect::Backup;
-use crate::meta::{Clocks, Cluster, HISTORY, Target};
+use crate::meta::{Clocks, Cluster, HISTORY, Point, Target};
 use crate::pack::Change;
 use crate::timeline::RestorePoint;
 
@@ -99,6 +101,22 @@ pub trait Snapshot {
     /// If they cannot be read.
     fn totals(&self) -> Result<Totals, ReplicaError>;
 
+    /// The last block id and generation stamp; both 0 without a block pool.
+    ///
+    /// # Errors
+    /// If they cannot be read.
+    fn block_counters(&self) -> Result<Counters, ReplicaError> {
+        Ok(Counters::default())
+    }
+
+    /// See [`metafs_namespace::View::may_have_writers`].
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    fn may_have_writers(&self) -> Result<bool, ReplicaError> {
+        Ok(false)
+    }
+
     /// About how many rows a base backup has.
     fn estimated_rows(&self) -> u64;
 
@@ -173,9 +191,20 @@ pub struct Plan {
     /// The time that is restored; `None`: the latest.
     #[serde(skip)]
     pub target: Option<Target>,
+    /// Set if that is a complete time.
+    #[serde(skip)]
+    pub point: Option<Point>,
+    /// The latest complete time of the backup.
+    #[serde(skip)]
+    pub latest_point: Option<Point>,
 }
 
-form!(Plan { 1 => totals, 2 => target since HISTORY });
+form!(Plan {
+    1 => totals,
+    2 => target since HISTORY,
+    3 => point since COMPLETE_TIME,
+    4 => latest_point since COMPLETE_TIME,
+});
 
 impl Plan {
     /// Whether it restores the latest state, and leaves the backup to its owner.
@@ -209,6 +238,8 @@ impl Plan {
             rows: base.rows,
             changes: last.chain_changes.saturating_sub(base.start_changes),
             target: None,
+            point: None,
+            latest_point: None,
         }
     }
 }

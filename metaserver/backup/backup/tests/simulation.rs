@@ -12,6 +12,8 @@ mod object_scenarios;
 mod object_uploads;
 #[path = "sim/objects.rs"]
 mod objects;
+#[path = "sim/points.rs"]
+mod points;
 #[path = "sim/scenarios.rs"]
 mod scenarios;
 mod sim;

@@ -355,7 +355,12 @@ async fn an_inventory_reports_only_what_a_restore_cannot_read_and_was_not_report
     (summary.objects.place, summary.objects.eras) = (store.eras.all[0].place.clone(), vec![10]);
     let mut marks = Vec::new();
     for (id, until_ms) in [(1, LATEST), (257, LATEST), (2, 50), (3, 60), (4, 70)] {
-        marks.push(MarkedBlock { row: store.put(id, 10).await, period: 0, until_ms });
+        marks.push(MarkedBlock {
+            row: store.put(id, 10).await,
+            period: 0,
+            until_ms,
+            is_promised: false,
+        });
     }
     for name in ["01/257-7-10", "03/3-7-10", "04/4-7-10"] {
         fs::remove_file(store.path(name)).unwrap();

@@ -156,12 +156,16 @@ struct Work<'a> {
 impl Work<'_> {
     async fn run(&self) -> Result<JobResult, Stop> {
         let (row, wanted) = (self.row(&self.entry)?, self.lookup.wanted);
+        // The replicas keep their bytes until the recovery of a truncation has a stamp.
+        let has_bytes = |row: &FileBlock| {
+            row.extent() >= wanted.length || row.recovery.is_some_and(|own| own.stamp.is_none())
+        };
         let list = match &self.job.task {
             Task::Check => self.check_at_home().await?,
-            Task::Load(target) if row.block == self.job.block => {
+            Task::Load(target) if row.is_some_and(|row| row.block == self.job.block) => {
                 return self.load(&self.locate(target)?).await;
             }
-            Task::Upload { era, source: Some(replica) } if row.extent() >= wanted.length => {
+            Task::Upload { era, source: Some(replica) } if row.is_none_or(has_bytes) => {
                 self.upload(*era, replica).await?
             }
             Task::Upload { era, source: None } => self.copy(*era, wanted.length).await?,
@@ -196,17 +200,17 @@ impl Work<'_> {
         Ok(self.find(eras, lookup).await?.verify().await?)
     }
 
-    /// Ends the job unless the block has its line in `entry`.
-    fn row<'e>(&self, entry: &'e Entry) -> Result<&'e FileBlock, Stop> {
-        let row = entry.block.as_ref().filter(|row| row.line_stamp() == self.lookup.wanted.line);
-        row.ok_or(Stop(JobResult::Outdated))
+    /// Ends the job unless the block has its line in `entry`, or was removed with that line.
+    fn row<'e>(&self, entry: &'e Entry) -> Result<Option<&'e FileBlock>, Stop> {
+        let row = entry.block.as_ref();
+        if self.job.has_line(row) { Ok(row) } else { Err(Stop(JobResult::Outdated)) }
     }
 
     /// Likewise, with all that the leader has acknowledged so far.
-    async fn current_row(&self) -> Result<FileBlock, Stop> {
+    async fn current_row(&self) -> Result<Option<FileBlock>, Stop> {
         let question = Question { block: self.job.block.id, datanode: None };
         let entry = self.catalog.look_up(question, Recency::Current).await?;
-        self.row(&entry).cloned()
+        Ok(self.row(&entry)?.cloned())
     }
 
     fn locate(&self, target: &Target) -> Result<DatanodeAddress, Stop> {
@@ -248,7 +252,7 @@ impl Work<'_> {
         if matches!(written, Err(Stop(JobResult::CorruptReplica))) {
             // While a replica changes, the checksum of its last chunk may be that of other bytes.
             let now = self.current_row().await?;
-            if now.block != self.job.block || !now.is_finished() {
+            if now.is_none_or(|now| now.block != self.job.block || !now.is_finished()) {
                 let (datanode, block) = (&replica.datanode, self.job.block);
                 return Err(format!("{datanode} has sent a wrong checksum for {block}").into());
             }

@@ -107,6 +107,15 @@ pub(crate) struct BlockQueue {
 }
 
 impl BlockQueue {
+    /// Removes the next block. Those up to the id `preferred` take their turns before all others.
+    pub fn take_one(&mut self, preferred: Option<u64>) -> Option<u64> {
+        let has_from = |first, last| self.blocks.from(first).next().is_some_and(|id| id <= last);
+        if preferred.is_some_and(|last| has_from(0, last) && !has_from(self.next, last)) {
+            self.next = 0;
+        }
+        self.take(1).pop()
+    }
+
     /// Removes the next blocks.
     pub fn take(&mut self, limit: usize) -> Vec<u64> {
         let wrapped = self.blocks.from(0).take_while(|id| *id < self.next);
@@ -135,6 +144,15 @@ mod tests {
         queue.blocks.insert(1);
         assert_eq!(queue.take(9), [2, 300, 1]);
         assert!(queue.blocks.is_empty());
+    }
+
+    #[test]
+    fn a_preferred_block_does_not_wait_for_later_ones() {
+        let mut queue = BlockQueue::default();
+        queue.blocks.extend([1, 2, 300]);
+        assert_eq!(queue.take_one(Some(2)), Some(1));
+        queue.blocks.insert(1);
+        assert_eq!([(); 3].map(|()| queue.take_one(Some(2))), [2, 1, 300].map(Some));
     }
 
     proptest! {

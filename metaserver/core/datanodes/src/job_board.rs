@@ -9,6 +9,7 @@ use metafs_types::BlockBackupStatus;
 use metafs_types::block_jobs::{Job, JobResult};
 
 use crate::block_set::BlockSet;
+use crate::complete::{PointReport, PointRequest};
 use crate::losses::Ledger;
 
 /// A kind of jobs. Each has its own share of the workers, so that none waits for another.
@@ -92,6 +93,9 @@ pub(crate) struct JobBoard {
     pub found: BlockSet,
     pub losses: Ledger,
     pub report: Option<BackupReport>,
+    pub point: PointRequest,
+    /// With the number of the request that it answers.
+    pub point_report: Option<(u64, PointReport)>,
 }
 
 impl JobBoard {

@@ -7,6 +7,7 @@
 //! - [`Datanodes`]: the entry point, thread-safe. The RPC frontend feeds it and asks it.
 //! - [`Manager`]: runs on the leader, and orders DataNodes to copy, recover and delete replicas.
 //!   It also plans the jobs of the block backup.
+//! - [`complete`]: the decisions about the complete time of the backup.
 //! - `rules`: the decisions of the manager. Pure.
 //! - [`replicas`]: which storages have a replica of a block, in a few bytes for each block.
 //! - [`placement`]: chooses storages for a new block. Pure.
@@ -16,6 +17,7 @@
 
 mod block_set;
 mod commands;
+pub mod complete;
 mod datanode;
 mod job_board;
 mod leases;

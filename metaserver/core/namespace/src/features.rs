@@ -107,6 +107,9 @@ pub const PIECES: Feature = Feature { format: Format::V6, name: "The backup of o
 /// The record and the steps of [`crate::backup::moves`].
 pub const BACKUP_MOVE: Feature = Feature { format: Format::V6, name: "A move of the backup" };
 
+/// The record of the complete times in the backup, and in the plan of a restore.
+pub const COMPLETE_TIME: Feature = Feature { format: Format::V6, name: "The complete time" };
+
 /// The rows and rules of [`crate::tiers`].
 pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage policy WARM or COLD" };
 

@@ -23,12 +23,15 @@ pub struct Job {
     /// An upload from a replica keeps the pieces of the mark before this offset.
     #[serde(default)]
     pub start: u64,
+    /// The block was removed while it had this line, and a complete time needs its upload.
+    #[serde(default)]
+    pub is_removed: bool,
 }
 
 impl Job {
     /// A job as format 5 has them: for a whole block, which is one object.
     pub fn whole(row: &FileBlock, task: Task) -> Self {
-        Self { block: row.block, mark: row.mark, task, lookup: None, start: 0 }
+        Self { block: row.block, mark: row.mark, task, lookup: None, start: 0, is_removed: false }
     }
 
     /// The bytes that the job is about, and how they are found.
@@ -39,6 +42,11 @@ impl Job {
             lookup.may_list = false;
             lookup
         })
+    }
+
+    /// Whether DataNodes still have the line of the job, if its block has this `row` now.
+    pub fn has_line(&self, row: Option<&FileBlock>) -> bool {
+        row.map_or(self.is_removed, |row| row.line_stamp() == self.lookup().wanted.line)
     }
 
     /// The bytes that the job is expected to move.

@@ -89,6 +89,7 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
     let status = BlockBackupStatus {
         backup_move: super::move_status::move_status(server, node),
         former_eras: super::move_status::former_eras(&recorded.eras),
+        complete: super::complete_status::complete_status(server, node),
         location_owner: home.original,
         former_bytes: home.leftovers.bytes,
         former_directories: home.leftovers.directories.into_iter().take(MAX_DIRECTORIES).collect(),

@@ -6,6 +6,7 @@
 
 pub(crate) mod access;
 mod block_status;
+pub(crate) mod complete_status;
 mod existing_backup;
 mod living_owner;
 mod metrics;
@@ -287,6 +288,7 @@ async fn run_task(
                 object_retention: backup.blocks.as_ref().and_then(|blocks| blocks.retention()),
                 verify_interval: backup.verify_interval(),
                 verify_requested: live.verify_requested.clone(),
+                points: live.points.clone(),
                 scratch: replica.server.config().data_dir.clone(),
                 ..UploadConfig::new(cluster).paced(store.batch_interval())
             };

@@ -159,6 +159,8 @@ mod tests {
             rows: 0,
             changes: 0,
             target: None,
+            point: None,
+            latest_point: None,
         };
         let location = Location::S3(Default::default());
         let wanted = BackupSettings {

@@ -10,6 +10,7 @@ use metafs_backup::{
 };
 use metafs_namespace::backup::{self, UploadProgress};
 use metafs_namespace::block_backup::Eras;
+use metafs_namespace::block_ids::Counters;
 use metafs_namespace::{Format, Op, Rows, RowsError, View, keys};
 use metafs_store::SnapshotRows;
 use tokio::sync::watch;
@@ -110,6 +111,20 @@ impl Snapshot for ReplicaSnapshot<'_> {
     fn totals(&self) -> Result<Totals, ReplicaError> {
         let totals = self.view.backup_totals(self.rows.applied()).map_err(unreadable)?;
         totals::to_backup(totals)
+    }
+
+    fn block_counters(&self) -> Result<Counters, ReplicaError> {
+        Ok(self
+            .view
+            .block_pool()
+            .map_err(unreadable)?
+            .as_ref()
+            .map(Counters::of)
+            .unwrap_or_default())
+    }
+
+    fn may_have_writers(&self) -> Result<bool, ReplicaError> {
+        self.view.may_have_writers().map_err(unreadable)
     }
 
     fn estimated_rows(&self) -> u64 {

@@ -254,6 +254,11 @@ impl Sink for ReplicaSink {
             self.inherit_blocks().await?;
         }
         let mut pipeline = self.pipeline.lock().await;
+        let point = pipeline.checkpoint.as_ref().and_then(|checkpoint| checkpoint.plan.point);
+        if outcome.is_ok() && point.is_some_and(|point| point.open_files) {
+            self.push(&mut pipeline, RestoreAction::EndAtFlushed)?;
+            Self::drain(&mut pipeline, 0).await?;
+        }
         let action = match (outcome, &pipeline.checkpoint) {
             (Ok(()), Some(checkpoint)) => {
                 RestoreAction::Complete(totals::from_backup(&checkpoint.plan.totals)?)

@@ -7,6 +7,7 @@ mod assessment;
 mod backup_move;
 mod block_backup;
 mod block_manager;
+mod complete;
 mod healing;
 mod housekeeping;
 mod inline_files;
@@ -44,6 +45,8 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     spawn(tasks, &member, block_backup::LedgerKeeper::default);
     spawn(tasks, &member, block_backup::Homes::default);
     spawn(tasks, &member, || block_backup::Tiers);
+    spawn(tasks, &member, complete::Points::default);
+    spawn(tasks, &member, complete::Withdrawal::default);
     tasks.spawn("the sweep of replicas", block_manager::sweep(server.datanodes().clone()));
 }
 

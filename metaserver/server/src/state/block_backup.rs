@@ -17,6 +17,7 @@ use tokio::sync::Notify;
 
 use super::ServerState;
 use super::announced_workers::AnnouncedWorkers;
+use super::point_gate::PointGate;
 
 /// Time for a worker to apply what the leader has applied.
 const APPLY_TIMEOUT: Duration = Duration::from_millis(1500);
@@ -40,6 +41,8 @@ pub(crate) struct BlockBackup {
     pub findings: Mutex<super::backup_checks::Findings>,
     pub garbage: Mutex<GarbageReport>,
     pub home: Mutex<HomeReport>,
+    pub gate: PointGate,
+    pub complete: Mutex<CompleteReport>,
     /// The term in which a drain has become complete, and the start of that drain.
     pub drained: Mutex<Option<(u64, i64)>>,
     /// What the drain waits for.
@@ -73,6 +76,17 @@ pub(crate) struct GarbageReport {
     pub counts: metafs_block_store::garbage::Counts,
     /// With the time of the first one.
     pub error: Option<(StoreError, Instant)>,
+}
+
+/// What the next complete time waits for.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct CompleteReport {
+    /// Since when this leader has had no complete time.
+    pub lacking_since: Option<Instant>,
+    pub waits_for: Option<&'static str>,
+    /// The first paths.
+    pub files: Vec<String>,
+    pub file_count: u64,
 }
 
 /// What the leader knows about the objects that were uploaded under other addresses.
@@ -112,6 +126,8 @@ impl BlockBackup {
             findings: Mutex::default(),
             garbage: Mutex::default(),
             home: Mutex::default(),
+            gate: PointGate::default(),
+            complete: Mutex::default(),
             drained: Mutex::default(),
             drain_waits: Mutex::default(),
         }

@@ -1,7 +1,7 @@
 //! The status that a running upload or restore publishes to the rest of its server.
 
-use metafs_backup::DamagedRow;
 use metafs_backup::status::{RestoreStatus, UploadStatus};
+use metafs_backup::{DamagedRow, PointExchange};
 use metafs_namespace::settings::BackupSettings;
 use tokio::sync::watch;
 
@@ -22,6 +22,7 @@ pub struct LiveStatus {
     pub(crate) publisher: watch::Sender<Publisher>,
     /// True from the request for a verification until the upload shows it as running.
     pub(crate) verify_requested: watch::Sender<bool>,
+    pub(crate) points: PointExchange,
     /// Why the target time keeps a new cluster with mode AsyncUpload closed.
     pub(crate) unapplied_target: watch::Sender<Option<String>>,
     /// The address of the backup that `upload` is about. It follows the settings with a delay.
@@ -39,6 +40,7 @@ impl Default for LiveStatus {
             restore: watch::Sender::new(RestoreStatus::default()),
             publisher: watch::Sender::new(Publisher::None),
             verify_requested: watch::Sender::new(false),
+            points: PointExchange::default(),
             unapplied_target: watch::Sender::new(None),
             uploads_to: watch::Sender::new(String::new()),
             backup_move: Default::default(),

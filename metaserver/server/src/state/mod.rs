@@ -10,6 +10,7 @@ pub(crate) mod live_backup;
 pub(crate) mod member_authentication;
 pub(crate) mod notice;
 pub(crate) mod peers;
+mod point_gate;
 pub(crate) mod security_problems;
 mod team_directories;
 
@@ -294,6 +295,9 @@ impl ServerState {
         let Some(node) = self.node() else {
             return Err(ProposeError::Retriable("the server is starting".into()));
         };
+        if self.block_backup.gate.is_closed() && op.spoils_point() {
+            Box::pin(self.block_backup.gate.pass()).await;
+        }
         let time_ms = self.stamp(node).await?;
         // Boxed, because each command copies its future.
         if block_ids::is_needed(node, &op)

@@ -10,13 +10,14 @@ mod chain;
 mod findings;
 mod gaps;
 mod history;
+mod points;
 mod retention;
 mod safeguards;
 
 use std::time::Duration;
 
 use metafs_format::{Feature, Format, FormatTooLow, form};
-use metafs_namespace::features::BLOCK_BACKUP;
+use metafs_namespace::features::{BLOCK_BACKUP, COMPLETE_TIME};
 use serde::{Deserialize, Serialize};
 
 use crate::frame::{DamagedRow, Position, TAG_DATA, decode, encode};
@@ -28,6 +29,7 @@ pub use findings::{Findings, FoundDamage};
 use gaps::GAPS;
 pub use gaps::Gap;
 pub use history::{BackupHistory, HISTORY, Moment, Period, Target, millis};
+pub use points::{ObjectPin, Point, Points};
 pub use safeguards::{Clocks, DEFAULT_REPLACED_RETENTION, SAFEGUARDS, Safeguards};
 
 /// [`Meta::first_parity`].
@@ -109,6 +111,8 @@ pub struct Meta {
     pub first_parity: Option<Key>,
     #[serde(skip)]
     pub blocks: Option<BlockObjects>,
+    #[serde(skip)]
+    pub points: Points,
 }
 
 form!(Meta {
@@ -118,6 +122,7 @@ form!(Meta {
     4 => gaps since GAPS,
     5 => first_parity since PARITY,
     6 => blocks since BLOCK_BACKUP,
+    7 => points since COMPLETE_TIME,
 } from_format_1 meta_of_format_1);
 
 /// Format 1 lacks `replaced` and `superseded`.
@@ -176,6 +181,7 @@ impl Meta {
                 gaps: Vec::new(),
                 first_parity: None,
                 blocks: None,
+                points: Points::default(),
                 format: Format::default(),
                 history: BackupHistory::default(),
                 safeguards: Safeguards::default(),
@@ -290,6 +296,12 @@ impl Meta {
         if let Some((old, chain)) = self.backup() {
             let (old, chain) = (old.clone(), chain.closed_from(old.start));
             self.history.retire(&old, &chain);
+            if let Some(open) = self.chains.iter().find(|own| own.id == old.chain)
+                && open.cluster.id == self.owner.cluster.id
+                && !self.history.findings.is_damaged_base(old.id)
+            {
+                self.points.hold((&old, open), &base);
+            }
             let is_damaged = self.history.findings.is_damaged_base(old.id);
             if is_damaged {
                 let in_base = !self.history.findings.is_damaged_chain(chain.id);
@@ -323,7 +335,9 @@ impl Meta {
     /// Whether [`Self::drop_expired`] would drop something.
     pub fn has_expired(&self, retention: Duration) -> bool {
         let keep_ms = millis(retention).max(self.safeguards.replaced_keep_ms);
-        self.history.expired() > 0 || self.replaced.iter().any(|r| r.age_ms >= keep_ms)
+        self.history.expired() > 0
+            || self.points.expired_base().is_some()
+            || self.replaced.iter().any(|r| r.age_ms >= keep_ms)
     }
 
     /// Drops replaced backups that have been kept for `retention`, and the expired history.
@@ -332,6 +346,9 @@ impl Meta {
         self.replaced.retain(|replaced| replaced.age_ms < keep_ms);
         let expired = self.history.expired();
         self.history.periods.drain(..expired);
+        while let Some(id) = self.points.expired_base() {
+            self.points.drop_base(id);
+        }
     }
 
     /// Drops the replaced backups of a cluster. Its history goes too, unless that leaves a hole
@@ -369,10 +386,11 @@ impl Meta {
         self.base.iter().chain(self.backfill.as_ref().map(|backfill| &backfill.base))
     }
 
-    /// The replaced backups and the periods of the history.
-    fn kept(&self) -> impl Iterator<Item = (&BaseBackup, &Chain)> {
+    /// The replaced backups, the periods of the history, and what complete times keep.
+    pub fn kept(&self) -> impl Iterator<Item = (&BaseBackup, &Chain)> {
         let replaced = self.replaced.iter().map(|replaced| (&replaced.base, &replaced.chain));
-        replaced.chain(self.history.periods.iter().map(|period| (&period.base, &period.chain)))
+        let periods = self.history.periods.iter().map(|period| (&period.base, &period.chain));
+        self.points.bases().chain(periods).chain(replaced)
     }
 
     /// Whether no base backup that is kept was written after `base`.

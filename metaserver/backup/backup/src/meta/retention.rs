@@ -40,7 +40,10 @@ impl Meta {
         let former = self.history.periods.iter().filter(|period| period.chain.id != chain);
         let former = former.map(|period| period.keep_ms.max(self.history.retention_ms)).max();
         let is_incomplete = self.base.as_ref().is_none_or(|base| base.chain != chain);
+        let horizon = self.blocks.as_ref().map_or(0, |own| own.horizon.index);
+        let is_pinned = self.points.pins(chain).iter().any(|pin| pin.index < horizon);
         let causes = [
+            is_pinned.then(|| "the latest complete times keep their objects".to_owned()),
             self.history.findings.damage.as_ref().map(|_| "the backup is damaged".to_owned()),
             is_incomplete.then(|| "the base backup is not complete".to_owned()),
             self.replaced.last().map(|old| {

@@ -74,6 +74,8 @@ pub async fn run(
     mut before: Option<RestoreProgress>,
 ) -> Result<(), AttemptEnd> {
     let meta = read_meta(store, retrier).await?;
+    let readable = meta.as_ref().filter(|meta| meta.format <= sink.format());
+    let plan = Plan { latest_point: readable.and_then(|meta| meta.latest_point()), ..plan };
     let mut points = meta.map(|meta| bases::earlier(&meta, &point)).unwrap_or_default();
     let own_id = point.base.id;
     points.insert(0, point);

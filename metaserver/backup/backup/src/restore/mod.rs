@@ -332,7 +332,7 @@ async fn load_copy(
             let plan = Plan::of(&point, 0);
             return load::run(sink, store, config, status, retrier, (point, plan), before).await;
         };
-        let earlier = before.as_ref().and_then(|before| before.plan.target.as_ref());
+        let earlier = before.as_ref().map(|before| &before.plan);
         let chosen = target::choose(store, retrier, config, status, &meta, text, earlier);
         let chosen = chosen.await?.ok_or(AttemptEnd::TargetRefused)?;
         load::run(sink, store, config, status, retrier, chosen, before).await

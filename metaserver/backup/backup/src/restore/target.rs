@@ -5,7 +5,7 @@ use tokio::sync::watch;
 
 use crate::doubtful_times;
 use crate::frame::DamagedRow;
-use crate::meta::{Cluster, Meta, Target};
+use crate::meta::{Cluster, Meta, Point, Target};
 use crate::retry::Retrier;
 use crate::status::RestoreStatus;
 use crate::store::Store;
@@ -14,10 +14,45 @@ use crate::traits::Plan;
 
 use super::RestoreConfig;
 
+/// Whether `text` asks for the latest complete time. That never goes back to an earlier restore.
+fn is_complete(text: &str) -> bool {
+    text.trim().eq_ignore_ascii_case("complete")
+}
+
+/// Finds the complete time that `text` names, if it names one, or says why it is refused.
+fn find_point(
+    meta: &Meta,
+    text: &str,
+    now_ms: i64,
+    before: Option<&Plan>,
+) -> Result<Option<Point>, String> {
+    let is_kept = |point: &Point| meta.backup_with(point).is_some();
+    match before.map(|plan| plan.point) {
+        Some(Some(point)) if !is_kept(&point) => Err(format!(
+            "The complete time {} has expired during this restore, and cannot change any more: \
+             create a new cluster with empty volumes",
+            moment::show(point.time_ms)
+        )),
+        Some(point) => Ok(point),
+        None if is_complete(text) => meta.latest_point().map(Some).ok_or_else(|| {
+            let cause = match &meta.points.withdrawn {
+                Some(why) => format!("The complete time was withdrawn, because {why}"),
+                None => "The backup has recorded no complete time".to_owned(),
+            };
+            format!("{cause}. Name a time, or omit it for the latest state")
+        }),
+        None => {
+            let time_ms = moment::parse(doubtful_times::time_of(text), now_ms).ok();
+            Ok(time_ms.and_then(|time_ms| meta.points.at(time_ms)).filter(is_kept))
+        }
+    }
+}
+
 /// Whether `text` is left over in the manifest of a cluster that went back, and was opened.
 fn was_applied(meta: &Meta, config: &RestoreConfig, text: &str) -> bool {
     let is_namesake = |other: &Cluster| config.inherits_name || other.name == config.cluster.name;
     meta.history.applied_target.as_ref().is_some_and(|applied| applied.text == text)
+        && !is_complete(text)
         && meta.backup().is_some_and(|(_, chain)| is_namesake(&chain.cluster))
 }
 
@@ -42,7 +77,7 @@ fn resolve(
 
 /// Plans the restore to the time `text`; `None`: it is refused, and the status says why.
 ///
-/// `before` is the target of an earlier leader. It stays, so that "2h ago" does not move.
+/// `before` is the plan of an earlier leader. Its target stays, so that "2h ago" does not move.
 pub async fn choose(
     store: &dyn Store,
     retrier: &Retrier,
@@ -50,28 +85,37 @@ pub async fn choose(
     status: &watch::Sender<RestoreStatus>,
     meta: &Meta,
     text: &str,
-    before: Option<&Target>,
+    before: Option<&Plan>,
 ) -> Result<Option<(RestorePoint, Plan)>, DamagedRow> {
     let window = timeline::window(store, retrier, meta).await?;
-    let before = before.filter(|before| before.text == text);
+    let planned = before.filter(|plan| plan.target.as_ref().is_some_and(|own| own.text == text));
+    let before = planned.and_then(|plan| plan.target.as_ref());
     let is_repeated = before.map_or(was_applied(meta, config, text), |b| b.is_repeated);
-    let mut resolved = (!is_repeated).then(|| resolve(text, config.now_ms, before, window));
+    let found = if is_repeated { Ok(None) } else { find_point(meta, text, config.now_ms, planned) };
+    let mut resolved =
+        (!is_repeated && found == Ok(None)).then(|| resolve(text, config.now_ms, before, window));
     if let (Some(Ok(time_ms)), None) = (&resolved, before) {
         let target = (text, *time_ms);
         let checked = doubtful_times::check(store, retrier, meta, window, target, config.now_ms);
         resolved = Some(checked.await.map(|()| target.1));
     }
     let resolved = resolved.map(|time_ms| meta.check_no_gap(time_ms?));
+    // A point names its batch, so neither the window nor a wrong clock matters.
+    let (complete, resolved) = match found {
+        Ok(point) => (point, resolved),
+        Err(reason) => (None, Some(Err(reason))),
+    };
     status.send_modify(|status| {
         // An earlier time is still restored, as the way around damage. Its losses are counted.
         let earliest_ms = meta.with_objects_from(window.earliest_ms).min(window.latest_ms);
         status.window = Some(RestoreWindow { earliest_ms, ..window });
         status.refused_target = resolved.clone().and_then(Result::err);
     });
-    let (time_ms, point) = match resolved {
-        Some(Ok(time_ms)) => (time_ms, timeline::at(store, retrier, meta, time_ms).await?),
-        Some(Err(_)) => return Ok(None),
-        None => {
+    let (time_ms, point) = match (complete, resolved) {
+        (Some(own), _) => (own.time_ms, timeline::of_point(store, retrier, meta, &own).await?),
+        (None, Some(Ok(time_ms))) => (time_ms, timeline::at(store, retrier, meta, time_ms).await?),
+        (None, Some(Err(_))) => return Ok(None),
+        (None, None) => {
             tracing::warn!(text, "the target time was applied before; restoring the latest state");
             let point = timeline::latest(store, retrier, meta).await?;
             (point.last.time_ms, point)
@@ -80,6 +124,7 @@ pub async fn choose(
     let successor_of = meta.backup().map(|(_, chain)| chain.cluster.id.clone()).unwrap_or_default();
     let target = Some(Target { text: text.to_owned(), time_ms, successor_of, is_repeated });
     let mut plan = Plan { target, reported_index: 0, reported_ms: 0, ..Plan::of(&point, 0) };
+    (plan.point, plan.time_ms) = (complete, plan.time_ms.min(time_ms));
     // Clients and DataNodes have seen the later history, so its numbers are not given out again.
     if let Some(last) = timeline::last_readable(store, retrier, meta).await {
         plan.totals.next_inode = plan.totals.next_inode.max(last.totals.next_inode);

@@ -28,6 +28,8 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
                 blocks.advance(since, Moment { index, time_ms }, meta.history_of(session.chain));
                 meta.blocks = Some(blocks);
             }
+            // A write that hangs must not end a point that was shown until then.
+            meta.age_points(session.chain, since.min(session.config.heartbeat));
             meta.age_replaced(&known.replaced, since);
             meta.history.age(&known.history.periods, since);
         };

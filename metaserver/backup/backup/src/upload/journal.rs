@@ -14,6 +14,7 @@ use futures::StreamExt;
 use futures::future::Either;
 use futures::stream::{FuturesOrdered, FuturesUnordered};
 use metafs_format::Format;
+use metafs_namespace::block_ids::Counters;
 use metafs_types::UploadPhase;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -21,7 +22,7 @@ use tokio::time::Instant;
 use crate::frame::{
     CONFIRMED_BATCHES, Commit, Part, Position, TAG_DATA, TAG_SEAL, Totals, encode, read_commit,
 };
-use crate::meta::{Gap, Owner, millis};
+use crate::meta::{Gap, Owner, Point, millis};
 use crate::owner::OwnershipError;
 use crate::pack::BlobInfo;
 use crate::status::SYNCED_MS;
@@ -30,6 +31,7 @@ use crate::timeline::MAX_COMMITS_IN_FLIGHT;
 use crate::traits::ReplicaError;
 
 use super::SessionEnd;
+use super::points::PointKind;
 use super::session::{JournalEnd, Session, SessionStart};
 use super::snapshot_reader::{
     ChangeLogPosition, ChangedRows, ChangesEnd, ReplicaState, read_changes,
@@ -101,6 +103,7 @@ async fn build(
                 more.map_err(|_| ReplicaError("the replica has been closed".into()))?;
                 true
             }
+            () = session.config.points.requested(false) => true,
             _ = committed.wait_for(is_due) => false,
         };
         let started = Instant::now();
@@ -109,13 +112,13 @@ async fn build(
         } else {
             builder.confirmation(session)
         };
-        if let Some(built) = built {
-            builder.record_format(session).await?;
-            record_gap(session, time_ms, paused_ms.take(), &built).await?;
-            // This waits while enough batches are in flight.
-            sender.send(built).await.ok();
-        }
-        tokio::time::sleep_until(started + session.config.batch_interval).await;
+        let Some(built) = built else { continue };
+        builder.record_format(session).await?;
+        record_gap(session, time_ms, paused_ms.take(), &built).await?;
+        // This waits while enough batches are in flight.
+        sender.send(built).await.ok();
+        let urgent = session.config.points.requested(true);
+        tokio::time::timeout_at(started + session.config.batch_interval, urgent).await.ok();
     }
 }
 
@@ -198,7 +201,12 @@ impl BatchBuilder {
         let mut writes = FuturesUnordered::new();
         loop {
             let limit = session.config.blob_size;
-            let read = session.source.snapshot(move |snapshot| read_changes(snapshot, from, limit));
+            let request = session.config.points.request();
+            let asked_ms = request.map_or(0, |_| session.source.clocks().cluster_ms);
+            let read = session.source.snapshot(move |snapshot| {
+                let counters = request.map_or(Ok(None), |(_, kind)| kind.read(snapshot));
+                (read_changes(snapshot, from, limit), counters)
+            });
             // The writes of earlier parts continue during the read.
             let read = async {
                 let mut read = std::pin::pin!(read);
@@ -210,8 +218,9 @@ impl BatchBuilder {
                     }
                 }
             };
+            let (rows, counters) = read.await?;
             let ChangedRows { blob_info, blob, end } =
-                read.await??.ok_or(SessionEnd::ChangeLogTruncated)?;
+                rows?.ok_or(SessionEnd::ChangeLogTruncated)?;
             changes += u64::from(blob_info.changes);
             bytes += blob.len() as u64;
             match end {
@@ -226,10 +235,19 @@ impl BatchBuilder {
                     }
                 }
                 ChangesEnd::Complete(state) => {
+                    let is_unchanged = changes == 0 && self.totals.as_ref() == Some(&state.totals);
+                    if let Some((number, kind)) = request {
+                        let added = (!is_unchanged).then_some(changes);
+                        let point = counters?.map(|last| {
+                            (self.point(session, (kind, asked_ms), &state, added, last), last.block)
+                        });
+                        session.config.points.answer(number, point);
+                    }
                     // The parts must exist before the commit row does.
                     while writes.next().await.is_some() {}
-                    if changes == 0 && self.totals.as_ref() == Some(&state.totals) {
-                        return Ok(Some(self.skip_unchanged(&state)));
+                    if is_unchanged {
+                        let has_entries = state.index > self.last.index;
+                        return Ok(has_entries.then(|| self.skip_unchanged(&state)));
                     }
                     return Ok(Some(self.finish_batch(
                         session,
@@ -241,6 +259,31 @@ impl BatchBuilder {
                     )));
                 }
             }
+        }
+    }
+
+    /// Describes a `state` that was read after `asked_ms`. `added`: the changes of its batch, if it
+    /// gets one.
+    fn point(
+        &self,
+        session: &Session<'_>,
+        (kind, asked_ms): (PointKind, i64),
+        state: &ReplicaState,
+        added: Option<u64>,
+        last: Counters,
+    ) -> Point {
+        let next = Position { epoch: session.ownership.epoch(), batch: self.next };
+        Point {
+            time_ms: match kind {
+                PointKind::Measured(time_ms) => time_ms,
+                PointKind::Closed | PointKind::WithoutWriters => asked_ms.max(state.time_ms),
+            },
+            open_files: kind != PointKind::Closed,
+            chain: session.chain,
+            position: if added.is_some() { next } else { self.last.at },
+            index: state.index,
+            changes: self.last.chain_changes + added.unwrap_or(0),
+            stamp: last.stamp,
         }
     }
 

@@ -9,6 +9,7 @@
 //! - [`heartbeat`] writes heartbeats into the metadata row.
 //! - [`lost_batches`] checks that the store still has the batches of each heartbeat.
 //! - [`size`] counts the bytes in the store.
+//! - [`points`] records the complete times.
 //! - [`verification`] reads the backup from time to time, and has it replaced if it is damaged.
 
 mod base_backup;
@@ -19,6 +20,7 @@ mod heartbeat;
 mod journal;
 mod lag;
 mod lost_batches;
+mod points;
 mod session;
 mod size;
 mod snapshot_reader;
@@ -53,6 +55,7 @@ use crate::witness::Witness;
 
 pub(crate) use garbage::collect_garbage;
 pub use lag::track_lag;
+pub use points::{NAMESPACE_DAMAGED, PointExchange, PointKind};
 pub use snapshot_reader::SnapshotError;
 
 /// [`UploadConfig::max_journal_batches`] in an object store.
@@ -83,6 +86,8 @@ pub struct UploadConfig {
     pub verify_interval: Option<Duration>,
     /// True requests a verification. The upload resets it once the status shows that one runs.
     pub verify_requested: watch::Sender<bool>,
+    /// Asks for points, and confirms or withdraws them.
+    pub points: PointExchange,
     /// The directory for the temporary file of a verification.
     pub scratch: PathBuf,
     /// The wall clock, for the schedule of the verifications.
@@ -128,6 +133,7 @@ impl UploadConfig {
             object_retention: None,
             verify_interval: None,
             verify_requested: watch::Sender::default(),
+            points: PointExchange::default(),
             scratch: std::env::temp_dir(),
             now_ms,
             retention: DEFAULT_REPLACED_RETENTION,
@@ -268,6 +274,7 @@ async fn upload(
                 status.backfill = None;
                 status.window = None;
                 status.blocks = None;
+                status.complete = None;
                 (status.verification.running_percent, status.verification_outage) = (None, None);
             });
             let pause = match end {
@@ -346,6 +353,8 @@ async fn run_session(
     (findings, replacements): (&Mutex<Findings>, &Mutex<Replacements>),
     journal_end: &watch::Sender<session::JournalEnd>,
 ) -> SessionEnd {
+    // The batch of such a point may never have reached the store.
+    config.points.forget();
     let taken = takeover::take_over(source, store, config, status, retrier, findings).await;
     let (ownership, start) = match taken {
         Ok(taken) => taken,
@@ -372,6 +381,7 @@ async fn run_session(
         ended = base_backup::run(&session) => ended,
         ended = heartbeat::run(&session) => ended,
         never = heartbeat::save_progress(&session) => never,
+        ended = Box::pin(points::run(&session)) => ended,
         ended = Box::pin(lost_batches::run(&session)) => ended,
         ended = Box::pin(verification::run(&session)) => ended,
         never = Box::pin(size::run(&session)) => never,

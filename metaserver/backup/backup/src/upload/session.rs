@@ -13,7 +13,7 @@ use crate::status::UploadStatus;
 use crate::store::{Expect, Key, OperationError, Row, Store};
 use crate::traits::Source;
 
-use super::UploadConfig;
+use super::{UploadConfig, points};
 
 /// The end of the journal: all batches up to here are committed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -114,6 +114,7 @@ impl Session<'_> {
         let journal_end = *self.journal_end.borrow();
         let (epoch, applied) = (self.ownership.epoch(), self.status.borrow().applied);
         let (trusted_ms, eras) = (self.trusted_ms(), self.source.eras());
+        let written = Mutex::new(points::Exchanged::default());
         let meta = self
             .ownership
             .update(|meta| {
@@ -135,6 +136,7 @@ impl Session<'_> {
                     );
                 }
                 self.record_own_state(meta);
+                *written.lock() = points::record(self, eras.as_ref(), meta);
                 change(meta);
                 // The change may have completed the first backup of this cluster.
                 self.record_own_state(meta);
@@ -157,9 +159,11 @@ impl Session<'_> {
             status.checkpointed.time_ms = journal_end.time_ms;
             status.set_history(&meta, &self.findings.lock());
             status.blocks = meta.blocks.clone().filter(|_| eras.is_some());
+            status.pins = meta.points.pins(self.chain);
             status.objects_kept_by = meta.objects_kept_by(self.chain);
         });
         self.meta.send_replace(meta.clone());
+        self.config.points.mark_written(&written.lock());
         Ok(meta)
     }
 

@@ -7,7 +7,7 @@ use std::future::pending;
 use super::SessionEnd;
 use super::session::Session;
 use crate::frame::{Position, read_commit};
-use crate::meta::{BaseBackup, Chain, Meta};
+use crate::meta::{BaseBackup, Meta};
 use crate::read::parity;
 use crate::store::Key;
 
@@ -30,7 +30,7 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
         let backfill = meta.backfill.as_ref().map(|backfill| &backfill.base);
         let mut bases = Vec::from_iter(meta.base.iter().chain(backfill));
         let latest = size(&meta, &bases, &ends);
-        bases.extend(earlier(&meta).map(|(base, _)| base));
+        bases.extend(meta.kept().map(|(base, _)| base));
         let history = size(&meta, &bases, &ends).saturating_sub(latest);
         session.status.send_modify(|own| (own.latest_bytes, own.history_bytes) = (latest, history));
         if written.changed().await.is_err() {
@@ -39,14 +39,9 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
     }
 }
 
-fn earlier(meta: &Meta) -> impl Iterator<Item = (&BaseBackup, &Chain)> {
-    let periods = meta.history.periods.iter().map(|period| (&period.base, &period.chain));
-    periods.chain(meta.replaced.iter().map(|old| (&old.base, &old.chain)))
-}
-
 fn last_batches(meta: &Meta) -> BTreeMap<u64, Position> {
     let mut all = BTreeMap::<u64, Position>::new();
-    for (_, chain) in earlier(meta).chain(meta.backup()) {
+    for (_, chain) in meta.kept().chain(meta.backup()) {
         if let Some(end) = chain.end() {
             all.entry(chain.id).and_modify(|last| *last = end.max(*last)).or_insert(end);
         }

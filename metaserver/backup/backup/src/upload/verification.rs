@@ -135,6 +135,7 @@ async fn record_damage(session: &Session<'_>, damages: &[Damage]) -> Result<(), 
         for damage in damages {
             if let Some(id) = damage.base_id {
                 meta.history.mark_damaged(id, damage.in_base);
+                meta.points.drop_base(id);
             }
         }
     };

@@ -16,6 +16,7 @@ use metafs_sort::{Sorted, Sorter};
 
 use super::reader::{IN_FLIGHT, compute};
 use super::{ReadError, Stop, current_meta, judge};
+use crate::frame::Position;
 use crate::inspect::table_exists;
 use crate::meta::{BlockObjects, Meta};
 use crate::pack::Change;
@@ -40,7 +41,7 @@ pub struct Selection {
     pub only: Option<BTreeSet<u64>>,
 }
 
-/// A version of a row that has a mark.
+/// A version of a row that has a mark, or belongs to the complete time.
 #[derive(Clone, Debug)]
 pub struct MarkedBlock {
     pub row: FileBlock,
@@ -48,6 +49,8 @@ pub struct MarkedBlock {
     pub period: usize,
     /// States before this time have it.
     pub until_ms: i64,
+    /// The complete time needs more of it than its mark covers.
+    pub is_promised: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -76,8 +79,9 @@ impl Marks {
         let (key, value) = self.0.pop()?.unwrap_or_default();
         let (until_ms, value) = split_number(value)?;
         let (period, value) = split_number(value)?;
+        let (promised, value) = split_number(value)?;
         let row = keys::decode(key, value).map_err(io::Error::other)?;
-        Ok(Some(MarkedBlock { row, period: period as usize, until_ms }))
+        Ok(Some(MarkedBlock { row, period: period as usize, until_ms, is_promised: promised != 0 }))
     }
 }
 
@@ -126,7 +130,16 @@ async fn read_all(
     let latest = timeline::latest(store, retrier, meta).await?;
     let from_ms = timeline::base_from_ms(store, retrier, meta).await?;
     (versions.from_ms, versions.end_ms) = (meta.with_objects_from(from_ms), Some(LATEST));
-    versions = read_period(store, retrier, scratch, &latest, versions).await?;
+    let complete = meta.latest_point();
+    let within = complete.filter(|point| meta.backup_with(point) == meta.backup());
+    let at = within.map(|point| point.position);
+    versions = read_period(store, retrier, scratch, &latest, at, versions).await?;
+    if let Some(point) = complete.filter(|_| within.is_none()) {
+        let state = timeline::of_point(store, retrier, meta, &point).await?;
+        (versions.from_ms, versions.end_ms) = (LATEST, Some(point.time_ms));
+        versions =
+            read_period(store, retrier, scratch, &state, Some(point.position), versions).await?;
+    }
     let mut continued = Some(latest.chain.id);
     for period in meta.history.periods.iter().rev() {
         if period.damaged || period.chain.time_ms <= versions.summary.objects.from_ms {
@@ -137,20 +150,23 @@ async fn read_all(
         let is_continued = continued.replace(period.chain.id) == Some(period.chain.id);
         versions.from_ms = meta.with_objects_from(period.from_ms);
         versions.end_ms = (!is_continued).then_some(period.chain.time_ms);
-        versions = read_period(store, retrier, scratch, &point, versions).await?;
+        versions = read_period(store, retrier, scratch, &point, None, versions).await?;
     }
     let Versions { summary, found, .. } = versions;
     compute(false, move || Ok((summary, Marks(found.finish()?)))).await
 }
 
+/// `complete`: the batch of the complete time. Its state counts even behind the horizon.
 async fn read_period(
     store: &dyn Store,
     retrier: &Retrier,
     scratch: &Path,
     RestorePoint { base, chain, .. }: &RestorePoint,
+    complete: Option<Position>,
     mut versions: Versions,
 ) -> Result<Versions, Stop> {
     let mut journal = Journal::new(scratch);
+    versions.complete = complete.map(|_| 0);
     let mut commits = read::commits(store, retrier, chain, base.start, IN_FLIGHT).boxed();
     while let Some((commit, last)) = commits.try_next().await? {
         let time_ms = commit.time_ms;
@@ -159,6 +175,9 @@ async fn read_period(
             journal = compute(false, move || journal.record(time_ms, &changes)).await?;
         }
         journal = compute(false, move || journal.record(time_ms, &last)).await?;
+        if complete == Some(commit.position) {
+            versions.complete = Some(journal.changes);
+        }
     }
     versions.journal = compute(false, move || Ok(journal.sorter.finish()?)).await?;
     let mut segments = read::base(store, retrier, base, 0, IN_FLIGHT).boxed();
@@ -211,6 +230,10 @@ struct Versions {
     eras: Vec<Era>,
     /// The key and the value of the version that was taken last.
     last: (Vec<u8>, Vec<u8>),
+    /// The serial number of its change; 0: it is from the base backup.
+    serial: u64,
+    /// The complete time has the changes up to this serial number.
+    complete: Option<u64>,
 }
 
 impl Versions {
@@ -224,6 +247,8 @@ impl Versions {
             end_ms: None,
             eras: Vec::new(),
             last: Default::default(),
+            serial: 0,
+            complete: None,
         }
     }
 
@@ -233,7 +258,7 @@ impl Versions {
             while self.journal.peek().is_some_and(|next| next < &key[..]) {
                 self.take_change()?;
             }
-            self.take(key.to_vec(), value.as_deref().unwrap_or_default().to_vec(), 0)?;
+            self.take(key.to_vec(), value.as_deref().unwrap_or_default().to_vec(), 0, 0)?;
         }
         Ok(self)
     }
@@ -242,7 +267,7 @@ impl Versions {
         while self.journal.peek().is_some() {
             self.take_change()?;
         }
-        self.take(Vec::new(), Vec::new(), 0)?;
+        self.take(Vec::new(), Vec::new(), 0, 0)?;
         self.summary.eras.push(std::mem::take(&mut self.eras));
         Ok(self)
     }
@@ -250,14 +275,19 @@ impl Versions {
     fn take_change(&mut self) -> io::Result<()> {
         let (key, value) = self.journal.pop()?.unwrap_or_default();
         let (time_ms, value) = split_number(value)?;
-        let (key, value) = (key[..key.len() - size_of::<u64>()].to_vec(), value.to_vec());
-        self.take(key, value, time_ms)
+        let (key, serial) = key.split_last_chunk::<8>().ok_or(io::ErrorKind::UnexpectedEof)?;
+        let (key, value, serial) = (key.to_vec(), value.to_vec(), u64::from_be_bytes(*serial));
+        self.take(key, value, time_ms, serial)
     }
 
     /// Ends the version before this one.
-    fn take(&mut self, key: Vec<u8>, value: Vec<u8>, time_ms: i64) -> io::Result<()> {
-        let until_ms = match key == self.last.0 {
-            true => (time_ms > self.from_ms).then_some(time_ms),
+    fn take(&mut self, key: Vec<u8>, value: Vec<u8>, time_ms: i64, serial: u64) -> io::Result<()> {
+        let (first, is_replaced) =
+            (std::mem::replace(&mut self.serial, serial), key == self.last.0);
+        let is_of_point =
+            self.complete.is_some_and(|last| first <= last && (last < serial || !is_replaced));
+        let until_ms = match is_replaced {
+            true => (time_ms > self.from_ms || is_of_point).then_some(time_ms),
             false => self.end_ms,
         };
         let (key, value) = std::mem::replace(&mut self.last, (key, value));
@@ -266,29 +296,39 @@ impl Versions {
             _ if key == ERAS_KEY => {
                 self.eras = keys::decode(&key, &value).map_err(io::Error::other)?
             }
-            Some(until_ms) => self.keep(&key, &value, until_ms)?,
+            Some(until_ms) => self.keep(&key, &value, until_ms, is_of_point)?,
             None => {}
         }
         Ok(())
     }
 
-    fn keep(&mut self, key: &[u8], value: &[u8], until_ms: i64) -> io::Result<()> {
+    fn keep(
+        &mut self,
+        key: &[u8],
+        value: &[u8],
+        until_ms: i64,
+        is_of_point: bool,
+    ) -> io::Result<()> {
         let row: FileBlock = keys::decode(key, value).map_err(io::Error::other)?;
         let (Selection { order, with_latest, only }, summary) =
             (&self.selection, &mut self.summary);
         let (is_latest, valid) = (until_ms == LATEST, row.mark.map_or(0, |mark| mark.valid));
-        summary.unmarked +=
-            u64::from(is_latest && valid < row.prefix().length && !row.has_accepted_loss());
+        let is_unmarked = valid < row.prefix().length && !row.has_accepted_loss();
+        summary.unmarked += u64::from(is_latest && is_unmarked);
+        // A row of the latest state gets its mark in a moment.
+        let is_promised = is_of_point && is_unmarked && !is_latest;
         let is_selected =
             (*with_latest || !is_latest || row.mark.is_some_and(|own| own.is_damaged))
                 && only.as_ref().is_none_or(|ids| ids.contains(&row.block.id));
-        if valid == 0 || !is_selected {
+        if (valid == 0 && !is_promised) || !is_selected {
             return Ok(());
         }
         (summary.marks, summary.bytes) = (summary.marks + 1, summary.bytes.saturating_add(valid));
         let mut place = order(row.block.id).into_bytes();
         place.extend([LATEST.abs_diff(until_ms), !summary.marks].map(u64::to_be_bytes).concat());
-        let mut entry = [until_ms, summary.eras.len() as i64].map(i64::to_be_bytes).concat();
+        let mut entry = [until_ms, summary.eras.len() as i64, i64::from(is_promised)]
+            .map(i64::to_be_bytes)
+            .concat();
         entry.extend_from_slice(value);
         self.found.push(&place, Some(&entry))
     }
@@ -329,5 +369,26 @@ mod tests {
         let all = Vec::from_iter(all.map(|it| (it.row.block.id, it.row.block.length, it.until_ms)));
         assert_eq!(all, [(2, 9, LATEST), (2, 5, 20), (3, 5, 20), (4, 5, LATEST)]);
         assert_eq!(summary.unmarked, 1);
+    }
+
+    #[test]
+    fn the_rows_of_the_complete_time_count_behind_the_horizon_and_without_a_mark() {
+        let scratch = std::env::temp_dir();
+        let selection = Selection { order: |id| format!("{id}-"), with_latest: true, only: None };
+        let changes =
+            [change(1, 0), change(3, 100), change(2, 0), change(3, 0), change(4, 5), change(4, 0)];
+        let versions = Versions {
+            journal: Journal::new(&scratch).record(10, &changes).unwrap().sorter.finish().unwrap(),
+            from_ms: 99,
+            complete: Some(2),
+            ..Versions::new(selection, BlockObjects::default(), &scratch)
+        };
+        let versions = versions.merge(&[change(1, 5), change(2, 5)]).unwrap().end_period().unwrap();
+        let mut marks = Marks(versions.found.finish().unwrap());
+        let all = std::iter::from_fn(|| marks.pop().unwrap());
+        assert_eq!(
+            Vec::from_iter(all.map(|it| (it.row.block.id, it.is_promised))),
+            [(2, false), (3, true)]
+        );
     }
 }

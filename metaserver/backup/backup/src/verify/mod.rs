@@ -89,6 +89,8 @@ async fn verify_all(reader: &mut Reader<'_>) -> Result<Option<Verified>, ReadErr
     let periods = &meta.history.periods;
     let mut backups = Vec::from_iter(meta.backup());
     backups.extend(periods.iter().rev().filter(|p| !p.damaged).map(|p| (&p.base, &p.chain)));
+    backups
+        .extend(meta.points.bases().filter(|(own, _)| periods.iter().all(|p| p.base.id != own.id)));
     for (base, chain) in &backups {
         reader.total +=
             RestorePoint::end_of(store, retrier, base, chain).await.as_ref().map_or(0, size);

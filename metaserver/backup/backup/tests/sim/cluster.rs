@@ -12,6 +12,7 @@ use metafs_backup::{
 };
 use metafs_format::Format;
 use metafs_namespace::backup::UploadProgress;
+use metafs_namespace::block_backup::Eras;
 use metafs_namespace::keys::{row_hash, table};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -64,6 +65,7 @@ pub struct History {
     pub jumped_ms: Option<i64>,
     /// How far the leader's clock is ahead of the real time.
     pub skew_ms: i64,
+    pub uploads_blocks: bool,
 }
 
 impl History {
@@ -87,6 +89,7 @@ impl History {
             ahead_ms: 0,
             jumped_ms: None,
             skew_ms: 0,
+            uploads_blocks: false,
         }
     }
 
@@ -186,6 +189,10 @@ impl Source for Replica {
     fn doubtful_times(&self) -> Option<Range<i64>> {
         let history = self.history.lock();
         Some(history.jumped_ms?..now_ms() + history.ahead_ms)
+    }
+
+    fn eras(&self) -> Option<Eras> {
+        self.history.lock().uploads_blocks.then(Eras::default)
     }
 
     fn clocks(&self) -> Clocks {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::{Buf as _, BufMut as _, Bytes};
-use metafs_backup::Horizon;
+use metafs_backup::{Horizon, ObjectPin};
 use metafs_namespace::block_backup::Piece;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -33,10 +33,11 @@ impl List {
         mut unneeded: Vec<Piece>,
         index: u64,
         horizon: Horizon,
+        pins: &[ObjectPin],
     ) -> Vec<Piece> {
         unneeded.retain(|piece| {
             let since = former.0.get(piece).copied().unwrap_or(index);
-            let is_over = since <= horizon.index;
+            let is_over = since <= horizon.index && !pins.iter().any(|pin| pin.keeps(piece, since));
             if !is_over && self.len() < MAX_ENTRIES {
                 self.0.insert(*piece, since);
             }

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, stream};
-use metafs_backup::{Horizon, StoreError};
+use metafs_backup::{Horizon, ObjectPin, StoreError};
 use metafs_namespace::block_backup::Piece;
 use parking_lot::Mutex;
 
@@ -33,6 +33,11 @@ pub trait Namespace: Sync {
         era: u64,
         objects: Vec<Piece>,
     ) -> BoxFuture<'_, Result<(Vec<Piece>, u64), StoreError>>;
+
+    /// The complete times, as they were recorded with the horizon of the pass, or later.
+    fn pins(&self) -> &[ObjectPin] {
+        &[]
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,6 +47,8 @@ pub struct Counts {
     pub bytes: u64,
     /// Another pass deletes something when the horizon has reached this index.
     pub next_index: Option<u64>,
+    /// The horizon has reached some of it, which a complete time keeps.
+    pub is_pinned: bool,
     /// By all passes.
     pub deleted: u64,
     /// The size of all objects that the pass has listed, if it was a search.
@@ -150,7 +157,8 @@ impl Pass<'_> {
             }
             if !objects.is_empty() {
                 let (unneeded, index) = self.namespace.unneeded(self.shelf.era, objects).await?;
-                let due = next.sort_in(former, unneeded, index, self.horizon);
+                let due =
+                    next.sort_in(former, unneeded, index, self.horizon, self.namespace.pins());
                 let names =
                     Vec::from_iter(due.iter().map(|object| self.shelf.layout(*object).name));
                 self.shelf.delete(names).await?;
@@ -168,6 +176,11 @@ impl Pass<'_> {
         for (object, index) in list.entries() {
             counts.objects += 1;
             counts.bytes = counts.bytes.saturating_add(object.length());
+            let pins = self.namespace.pins();
+            if index <= self.horizon.index && pins.iter().any(|pin| pin.keeps(&object, index)) {
+                counts.is_pinned = true;
+                continue;
+            }
             counts.next_index = Some(counts.next_index.map_or(index, |known| known.min(index)));
         }
     }

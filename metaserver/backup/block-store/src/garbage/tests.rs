@@ -94,3 +94,12 @@ async fn a_search_counts_the_bytes_that_it_lists_and_frees() {
     collector.pass(&shelves, &State(10, &[0]), horizon, true).await.unwrap();
     assert_eq!((collector.counts().listed_bytes, collector.counts().freed_bytes), (156, 104));
 }
+
+#[test]
+fn a_complete_time_keeps_only_the_garbage_of_its_own_state() {
+    let [own, later] = [7, 8].map(|line| Piece { block: 1, line, start: 0, end: 1 });
+    let (horizon, pins) = (Horizon { lineage: 1, index: 99 }, [ObjectPin { index: 5, stamp: 7 }]);
+    let due =
+        |since| List::default().sort_in(&List::default(), vec![own, later], since, horizon, &pins);
+    assert_eq!((due(5), due(6)), (vec![own, later], vec![later]));
+}

@@ -80,10 +80,21 @@ impl Comparison {
 
     /// Takes the next mark. If it `reads`, a listed object does not suffice.
     pub async fn compare(&mut self, marked: MarkedBlock, reads: bool) -> Result<(), StoreError> {
-        let MarkedBlock { row, period, until_ms } = marked;
+        let MarkedBlock { row, period, until_ms, is_promised } = marked;
         let (id, is_newest) = (row.block.id, self.newer.id != Some(row.block.id));
         if is_newest {
             self.newer = Newer { id: Some(id), ..Newer::default() };
+        }
+        let wanted = row.prefix();
+        let covers = |(_, piece): &(u64, Piece)| wanted.has(piece) && piece.end >= wanted.length;
+        if is_promised && !self.newer.was_damaged && !self.newer.pieces.iter().any(covers) {
+            // No mark names the object of a block that was uploaded after its removal.
+            let (eras, lookup) = (self.eras[period].clone(), Lookup::of(&row, false));
+            let finder = Finder::new(self.buckets.clone(), eras, lookup, RETRY_TIME);
+            self.reads.spawn(async move {
+                Ok((readable_bytes(finder).await? < wanted.length).then_some((id, until_ms)))
+            });
+            self.settle(CONCURRENCY - 1).await?;
         }
         let Some(list) = row.pieces() else { return Ok(()) };
         let unknown = || StoreErrorKind::Rejected.error(format!("blk_{id} has an unknown era"));

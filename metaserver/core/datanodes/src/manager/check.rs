@@ -80,6 +80,7 @@ impl Manager {
                 self.findings.future.insert(id, stamp);
             }
             (Origin::Future(..), _) => self.findings.postponed.insert(id),
+            _ if self.backup.point.holds(id) => {}
             (Origin::Foreign | Origin::Held, None) => {}
             (Origin::Gap, None) => self.findings.orphaned.set(id, !holders.is_empty()),
             (Origin::Own, None) => self.check_removed(state, round, id, &holders),

@@ -419,6 +419,7 @@ impl Manager {
     /// `is_settled`: the checks cover all changes of the DataNodes.
     fn publish(&mut self, round: &Round, is_behind: bool, is_settled: bool) {
         let report = self.backup.report(self.urgent.blocks.is_empty(), is_settled, round.now);
+        let point_report = self.backup.point_report();
         let Findings { under_replicated, missing, corrupt, orphaned, future, .. } = &self.findings;
         let orphans = orphaned.from(0).take(MAX_LISTED).collect();
         let redundancy = self.reserves.summary(missing, round.has_racks && is_settled);
@@ -468,6 +469,7 @@ impl Manager {
             leadership.board.losses.last_earlier_block.get_or_insert(round.pool.last_block);
             leadership.orphans = orphans;
             leadership.board.report = Some(report);
+            leadership.board.point_report = Some(point_report);
             leadership.redundancy = redundancy;
             leadership.missing = missing.from(0).take(MAX_MISSING_LISTED).collect();
             let only_in_store = self.backup.only_in_store.from(0);

@@ -27,7 +27,7 @@ impl State {
 }
 
 impl Datanodes {
-    fn with_board<T>(&self, edit: impl FnOnce(&mut JobBoard) -> T) -> Option<T> {
+    pub(crate) fn with_board<T>(&self, edit: impl FnOnce(&mut JobBoard) -> T) -> Option<T> {
         self.state.write().leadership.as_mut().map(|own| edit(&mut own.board))
     }
 

@@ -152,6 +152,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(());
         }
         self.block_changes.blocks.push(id);
+        self.note_dropped(&before, Some(&row));
         self.overlay.set_raw(&keys::block(file, index), Some(keys::encode(&row)?))
     }
 }

@@ -9,6 +9,7 @@ mod lines;
 mod lookup;
 mod ops;
 mod pieces;
+mod points;
 
 use metafs_format::tail::in_text_only;
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,7 @@ pub use self::homes::{Adoption, FormerHome, Home, Likeness};
 pub use self::lines::{Coverage, Line, Prefix};
 pub use self::lookup::Lookup;
 pub use self::pieces::{MAX_PIECES, Piece, PieceList};
+pub use self::points::{DropCause, Dropped};
 use crate::backup::moves::MoveStep;
 use crate::blocks::Block;
 use crate::settings::{BackupSettings, BlockPlace};

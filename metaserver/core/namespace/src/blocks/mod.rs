@@ -18,7 +18,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use crate::block_backup::{Line, Mark};
+use crate::block_backup::{Dropped, Line, Mark};
 use crate::error::{ErrorKind, FsError};
 use crate::inode::layout::Layout;
 use crate::snapshots::Sharing;
@@ -179,6 +179,8 @@ pub struct BlockChanges {
     pub blocks: Vec<u64>,
     /// Inode ids of files with another replication.
     pub files: Vec<u64>,
+    /// Those of the `blocks` that have lost bytes before their upload, in the order of the commands.
+    pub dropped: Vec<Dropped>,
     /// There were too many changes to list.
     pub overflowed: bool,
 }
@@ -190,7 +192,10 @@ impl BlockChanges {
     pub fn extend(&mut self, later: Self) {
         self.blocks.extend(later.blocks);
         self.files.extend(later.files);
-        if later.overflowed || self.blocks.len() + self.files.len() > Self::MAX {
+        self.dropped.extend(later.dropped);
+        // A row takes more memory than an id.
+        let size = self.blocks.len() + self.files.len() + 8 * self.dropped.len();
+        if later.overflowed || size > Self::MAX {
             *self = Self { overflowed: true, ..Self::default() };
         }
     }

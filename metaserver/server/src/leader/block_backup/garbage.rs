@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
-use metafs_backup::{BlockObjects, StoreError, StoreErrorKind};
+use metafs_backup::{BlockObjects, ObjectPin, StoreError, StoreErrorKind};
 use metafs_block_store::garbage::{Collector, Counts, Namespace};
 use metafs_namespace::Action;
 use metafs_namespace::block_backup::Piece;
@@ -84,6 +84,8 @@ struct Schedule {
     must_search: bool,
     /// The lineage of the last pass, if that has succeeded, and the time of the last search.
     last: Option<(u64, i64)>,
+    /// That of the last pass.
+    oldest_pin: Option<ObjectPin>,
 }
 
 impl Schedule {
@@ -103,8 +105,16 @@ impl Schedule {
         self.must_search |= is_uncounted(member);
         let is_reached =
             self.collector.counts().next_index.is_some_and(|next| next <= horizon.index);
-        if self.must_search || is_reached || last.is_none() {
-            let owner = Owner { member, blocks };
+        // Later pins are right for an earlier horizon too, as a point never begins behind it.
+        let upload = member.server.backup().upload().unwrap_or_default();
+        if upload.blocks.as_ref().is_none_or(|now| now.horizon.lineage != horizon.lineage) {
+            return Ok(());
+        }
+        let oldest_pin = upload.pins.first().copied();
+        let is_released = self.collector.counts().is_pinned && oldest_pin != self.oldest_pin;
+        if self.must_search || is_reached || is_released || last.is_none() {
+            self.oldest_pin = oldest_pin;
+            let owner = Owner { member, blocks, pins: upload.pins };
             let before = ledger::count_uploads(member);
             let result = self.collector.pass(&shelves, &owner, horizon, self.must_search).await;
             let uploaded = ledger::count_uploads(member).saturating_sub(before);
@@ -144,9 +154,14 @@ fn size_after(known: Option<u64>, pass: Counts, uploaded: u64, is_whole: bool) -
 struct Owner<'a> {
     member: &'a Member,
     blocks: &'a BlockObjects,
+    pins: Vec<ObjectPin>,
 }
 
 impl Namespace for Owner<'_> {
+    fn pins(&self) -> &[ObjectPin] {
+        &self.pins
+    }
+
     fn unneeded(
         &self,
         era: u64,

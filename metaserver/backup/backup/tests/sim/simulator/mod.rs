@@ -374,6 +374,8 @@ impl<R: Backend> Simulator<R> {
                 rows: 0,
                 changes: 0,
                 target: None,
+                point: None,
+                latest_point: None,
             },
             cursor: Cursor::Start,
             changes: 0,

@@ -10,6 +10,7 @@ mod failures;
 mod gate;
 mod losses;
 mod orders;
+mod point;
 mod rechecks;
 mod results;
 mod uploads;
@@ -30,6 +31,7 @@ use self::archived::Archived;
 use self::ends::Ends;
 use self::evictions::Evictions;
 use self::failures::Failures;
+use self::point::Point;
 use self::rechecks::Rechecks;
 use self::waiting::Waiting;
 use super::round::Round;
@@ -91,6 +93,7 @@ pub(super) struct Backup {
     /// Open blocks whose flushed bytes wait for their upload.
     flushed: BlockSet,
     pub ends: Ends,
+    pub point: Point,
     borrowed: BlockSet,
     damaged: BlockSet,
     /// Blocks of deleted files that have lost their object, and have no replica either.
@@ -191,6 +194,7 @@ impl Backup {
         let (was_used, differs) = (self.is_used(), self.context != next);
         self.context = next;
         self.changed = BlockSet::default();
+        self.point.dropped.clone_from(&changes.dropped);
         if is_enabled {
             self.changed.extend(changes.blocks.iter().copied());
         } else {
@@ -223,6 +227,7 @@ impl Backup {
         let sets = [
             &self.waiting.blocks,
             &self.flushed,
+            &self.point.unstored,
             &self.ends.blocks,
             &self.borrowed,
             &self.damaged,
@@ -302,6 +307,7 @@ impl Backup {
         {
             own.board.has_new_damage = true;
         }
+        self.check_for_point(id, block, circumstances.is_written_off && !is_in_store);
         let is_cold =
             block.and_then(|block| self.tiered_replicas(state, block, holders)) == Some(0);
         self.loading.set(id, lacks_replica && is_in_store && !is_cold);
@@ -311,7 +317,7 @@ impl Backup {
         }
         let is_postponed = self.evict(state, round, id, block, holders);
         let lane = block.and_then(|block| self.lane(state, round, block, holders));
-        match lane {
+        match self.point.holds(id).then_some(Lane::Fresh).or(lane) {
             None => self.forget_failures(id),
             Some(_) if self.busy.contains(id) => {}
             Some(lane) => self.queues[lane as usize].blocks.insert(id),

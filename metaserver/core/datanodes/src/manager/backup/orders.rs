@@ -1,6 +1,6 @@
 //! Makes jobs for the blocks whose turn it is, a little ahead of the workers.
 
-use metafs_namespace::block_backup::Lookup;
+use metafs_namespace::block_backup::{DropCause, Dropped, Lookup};
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::block_jobs::{Job, Task};
@@ -41,6 +41,11 @@ impl Backup {
         });
         let (wanted, ready) = taken.unwrap_or_default();
         let post = |this: &mut Self, id, is_queued| {
+            if let Some(held) = this.point.held(id) {
+                return Ok(datanodes
+                    .state
+                    .write_slice(|state| this.post_held(state, round, &held)));
+            }
             let Some(stored) = view.block_by_id(id)? else { return Ok::<_, RowsError>(None) };
             Ok(datanodes
                 .state
@@ -52,10 +57,14 @@ impl Backup {
         for (lane, mut ready) in ready.into_iter().enumerate() {
             let is_held_up = lane == Lane::Evict as usize
                 && (self.evictions.is_congested() || self.facts.is_unverified);
+            let uploads = lane == Lane::Fresh as usize || lane == Lane::Backlog as usize;
+            // Blocks that fail again and again must not keep the later ones from their turns.
+            let is_failing = !self.transfer_failures.age(round.now).is_zero();
+            let preferred = self.point.last_block().filter(|_| uploads && !is_failing);
             let mut turns = 0..if is_held_up { 0 } else { STEP };
             while ready < READY_BYTES
                 && turns.next().is_some()
-                && let Some(id) = self.queues[lane].take(1).pop()
+                && let Some(id) = self.queues[lane].take_one(preferred)
             {
                 ready += post(self, id, true)?.unwrap_or(0);
             }
@@ -99,10 +108,31 @@ impl Backup {
             Lane::Fresh | Lane::Backlog => self.upload(state, round, block, &holders)?,
         };
         if matches!(task, Task::Upload { source: Some(_), .. }) {
+            self.point.start_upload(id);
             self.waiting.start_upload(id, self.last_step.unwrap_or(round.now));
         }
         let job = self.job(state, round, block, &holders, task);
-        let weight = weight(&job);
+        self.push(state, lane, job)
+    }
+
+    /// Likewise for the upload of a block that is held for a point.
+    fn post_held(&mut self, state: &mut State, round: &Round, held: &Dropped) -> Option<u64> {
+        let (id, holders) = (held.row.block.id, state.holders_of(&held.row, round.now));
+        if self.busy.contains(id) {
+            return None;
+        }
+        let task = self.copy_into_era(state, round, &held.row, &holders);
+        let Some(task @ Task::Upload { source: Some(_), .. }) = task else {
+            self.point.record_failure(id);
+            self.rest(id);
+            return None;
+        };
+        let job = self.job(state, round, &held.row, &holders, task);
+        self.push(state, Lane::Fresh, Job { is_removed: held.cause == DropCause::Removal, ..job })
+    }
+
+    fn push(&mut self, state: &mut State, lane: Lane, job: Job) -> Option<u64> {
+        let (id, weight) = (job.block.id, weight(&job));
         state.leadership.as_mut()?.board.ready[lane as usize].push_back(job);
         self.busy.insert(id);
         self.jobs += 1;

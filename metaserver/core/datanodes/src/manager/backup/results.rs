@@ -54,8 +54,10 @@ impl Backup {
         }
         self.busy.remove_all(&due);
         self.has_uncounted_checks = false;
+        self.advance_point(board.point, round);
         let (mut marks, mut lists) = (Vec::new(), Vec::new());
         for (job, result) in take(&mut board.finished) {
+            self.point.end_job(&job, &result);
             self.archived.record(board, &job, &result, now);
             match (self.finish(board, &job, result, now), &job.lookup) {
                 (Some(list), Some(lookup)) => lists.push((lookup.wanted, list)),
@@ -72,6 +74,7 @@ impl Backup {
         let hold = self.eviction_delay.clamp(MIN_HOLD, MAX_HOLD);
         due.extend(board.held.extract_if(.., |_, since| now >= *since + hold).map(|(id, _)| id));
         due.insert_all(&self.evictions.advance(round, self.eviction_delay));
+        due.insert_all(&self.point.take_released());
         let doubted = take(&mut board.doubted);
         self.doubted.insert_all(&doubted);
         due.insert_all(&doubted);
@@ -168,6 +171,7 @@ impl Backup {
         // An upload that keeps pieces has not read them.
         self.has_uncounted_checks |= job.start == 0 && self.doubted.remove(id);
         if !self.context.is_restored && damaged.is_some_and(|list| list.damaged_from.is_none()) {
+            self.point.record_damage();
             // A replica or other objects may still have the block.
             self.doubted.insert(id);
         }

@@ -64,7 +64,7 @@ impl World {
             return;
         }
         let unneeded = cluster.view().unneeded_objects(era, objects).unwrap();
-        for piece in next.sort_in(&former, unneeded, cluster.index, horizon) {
+        for piece in next.sort_in(&former, unneeded, cluster.index, horizon, &[]) {
             self.requests.push((at, Request::Delete(Name { era, piece })));
         }
         self.requests.push((at, Request::SaveList(era, next.encode(horizon))));

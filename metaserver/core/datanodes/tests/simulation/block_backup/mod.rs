@@ -12,6 +12,7 @@ mod invariants;
 mod losses;
 mod marks;
 mod pieces;
+mod points;
 mod races;
 mod site;
 mod store;

@@ -32,7 +32,7 @@ fn coverage(cluster: &Cluster, wanted: Prefix) -> Coverage {
 }
 
 /// Flushes 100 more bytes of an open block to the first DataNode, and records that.
-fn flush(cluster: &mut Cluster, id: u64) -> Prefix {
+pub fn flush(cluster: &mut Cluster, id: u64) -> Prefix {
     let before = row(cluster, id);
     let flushed = Prefix { length: before.extent() + 100, ..before.prefix() };
     cluster.send(

@@ -134,13 +134,12 @@ impl Store {
                     refused
                 }
             }
-            (Stage::Read(piece, bytes), Task::Upload { era, .. }) => match cluster.stored(block.id)
-            {
-                Some(now) if now.block.line_stamp() == wanted.line => {
+            (Stage::Read(piece, bytes), Task::Upload { era, .. }) => {
+                if job.has_line(cluster.stored(block.id).as_ref().map(|now| &now.block)) {
                     return Stage::Sent(lookup.after_upload(*era, piece), bytes);
                 }
-                _ => JobResult::Outdated,
-            },
+                JobResult::Outdated
+            }
             (Stage::Sent(list, bytes), _) => {
                 let name = Name::of(&eras, list.era, list.last());
                 let first = self.published.entry(name).or_insert(bytes.clone());

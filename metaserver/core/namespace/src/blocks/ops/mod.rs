@@ -136,6 +136,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if !next.sharing.is_empty() {
             self.follow_copy(&mut next)?;
         }
+        self.note_dropped(&before, Some(&next));
         self.overlay.set_raw(&keys::block(id, index), Some(keys::encode(&next)?))
     }
 

@@ -83,6 +83,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn block_removed(&mut self, block: FileBlock) -> Result<(), RowsError> {
         self.block_changes.blocks.push(block.block.id);
         if block.sharing.is_empty() && !self.overlay.has_journal() {
+            self.note_dropped(&block, None);
             return self.forget_cut(block.block.id);
         }
         self.removed_blocks.insert(block.block.id, block);
@@ -92,6 +93,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Gives a removed block to a holder, if something needs it.
     pub(super) fn hold_or_forget(&mut self, mut block: FileBlock) -> Result<(), RowsError> {
         if !block.is_held() {
+            self.note_dropped(&block, None);
             self.forget_cut(block.block.id)?;
             return self.end_copy(block.copy_of());
         }

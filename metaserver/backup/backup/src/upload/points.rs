@@ -1,0 +1,183 @@
+//! Takes points from the journal, and records those of which the store has all blocks.
+//!
+//! The leader's task for the complete time decides both, through a [`PointExchange`].
+
+use std::convert::Infallible;
+
+use metafs_namespace::block_backup::Eras;
+use metafs_namespace::block_ids::Counters;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use super::SessionEnd;
+use super::session::Session;
+use crate::meta::{Meta, Point, Points};
+use crate::traits::{ReplicaError, Snapshot};
+
+/// Points usually travel with the heartbeat. So many in a row get a write of their own.
+const BURST: u32 = 8;
+/// It takes so many heartbeats to earn another such write.
+const HEARTBEATS_PER_WRITE: u32 = 3;
+
+/// Why the findings of the upload withdraw the complete time.
+pub const NAMESPACE_DAMAGED: &str = "the backup of the namespace is damaged";
+
+/// Which point the journal is asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PointKind {
+    /// The next batch, with its own time. It covers only closed files.
+    Closed,
+    /// Likewise for all files. It fails if a block is open then.
+    WithoutWriters,
+    /// A batch at once. The namespace records what was flushed before this time.
+    Measured(i64),
+}
+
+impl PointKind {
+    /// Reads the counters of the block pool. `None`: the state is no such point.
+    pub(super) fn read(self, snapshot: &dyn Snapshot) -> Result<Option<Counters>, ReplicaError> {
+        if self == Self::WithoutWriters && snapshot.may_have_writers()? {
+            return Ok(None);
+        }
+        snapshot.block_counters().map(Some)
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Exchanged {
+    /// Tells each request and each withdrawal from all others.
+    number: u64,
+    request: Option<(u64, PointKind)>,
+    /// With its last block id.
+    pending: Option<(Point, u64)>,
+    /// The next write of the metadata row takes these two. The flag says that the point is urgent.
+    confirmed: Option<(Point, bool)>,
+    withdrawal: Option<(u64, &'static str)>,
+}
+
+/// Connects the leader's task for the complete time with the upload.
+#[derive(Clone, Debug, Default)]
+pub struct PointExchange(watch::Sender<Exchanged>);
+
+impl PointExchange {
+    /// Replaces the pending point by a state from after this call. It does not wait for the store
+    /// to have that state. Also returns the last block id of the state.
+    pub async fn take(&self, kind: PointKind) -> Option<(Point, u64)> {
+        self.0.send_modify(|own| {
+            own.number += 1;
+            (own.request, own.pending) = (Some((own.number, kind)), None);
+        });
+        self.until(|own| own.request.is_none()).await;
+        self.0.borrow().pending
+    }
+
+    /// False after a withdrawal, and after a restart of the upload.
+    pub fn has_pending(&self) -> bool {
+        self.0.borrow().pending.is_some()
+    }
+
+    /// Lets the pending point be recorded. The store must have its batch and all its blocks.
+    pub fn confirm(&self, is_urgent: bool) {
+        self.0.send_modify(|own| {
+            own.confirmed =
+                own.pending.take().map(|(point, _)| (point, is_urgent)).or(own.confirmed);
+        });
+    }
+
+    /// Gives the pending point up.
+    pub fn cancel(&self) {
+        self.0.send_modify(|own| (own.request, own.pending) = (None, None));
+    }
+
+    /// Withdraws all points so far, for a reason that names no path.
+    pub fn withdraw(&self, reason: &'static str) {
+        self.0.send_modify(|own| {
+            let number = own.number + 1;
+            *own = Exchanged { number, withdrawal: Some((number, reason)), ..Exchanged::default() };
+        });
+    }
+
+    /// The withdrawal that the status of the upload may not show yet. Read it before that status.
+    pub fn withdrawal(&self) -> Option<&'static str> {
+        self.0.borrow().withdrawal.map(|(_, reason)| reason)
+    }
+
+    /// Forgets the points that are not recorded.
+    pub(super) fn forget(&self) {
+        self.0.send_modify(|own| (own.request, own.pending, own.confirmed) = (None, None, None));
+    }
+
+    pub(super) fn request(&self) -> Option<(u64, PointKind)> {
+        self.0.borrow().request
+    }
+
+    /// Waits for a request. With `is_measured`, only one counts for which commands may be waiting.
+    pub(super) async fn requested(&self, is_measured: bool) {
+        let counts = |kind| !is_measured || matches!(kind, PointKind::Measured(_));
+        self.until(|own| own.request.is_some_and(|(_, kind)| counts(kind))).await;
+    }
+
+    pub(super) fn answer(&self, number: u64, point: Option<(Point, u64)>) {
+        self.0.send_modify(|own| {
+            if own.request.take_if(|(asked, _)| *asked == number).is_some() {
+                own.pending = point;
+            }
+        });
+    }
+
+    /// Forgets what the store and the status have by now.
+    pub(super) fn mark_written(&self, written: &Exchanged) {
+        self.0.send_modify(|own| {
+            own.confirmed.take_if(|it| Some(*it) == written.confirmed);
+            own.withdrawal.take_if(|it| Some(*it) == written.withdrawal);
+        });
+    }
+
+    async fn until(&self, holds: impl FnMut(&Exchanged) -> bool) {
+        // It cannot fail, as this is a sender.
+        self.0.subscribe().wait_for(holds).await.ok();
+    }
+}
+
+/// Puts the news about points into the metadata row, and returns them.
+pub(super) fn record(session: &Session<'_>, eras: Option<&Eras>, meta: &mut Meta) -> Exchanged {
+    let exchange = &session.config.points;
+    let homes = meta.blocks.as_ref().zip(eras.and_then(Eras::home));
+    let has_moved = homes.is_some_and(|(blocks, home)| !blocks.home().is_same(&home));
+    let damage = session.findings.lock().damage.is_some().then_some(NAMESPACE_DAMAGED);
+    if let Some(reason) = damage.or(has_moved.then_some("the blocks are moving to another store")) {
+        exchange.forget();
+        meta.points.withdraw(reason);
+    }
+    let news = exchange.0.borrow().clone();
+    if let Some((_, reason)) = news.withdrawal {
+        meta.points.withdraw(reason);
+    }
+    if let Some((point, _)) = news.confirmed {
+        meta.add_point(point);
+    }
+    meta.points.pending = news.pending.map(|(point, _)| point);
+    if eras.is_none() {
+        meta.points = Points::default();
+    }
+    news
+}
+
+/// Writes the metadata row for the news that should not wait for the next heartbeat.
+pub(super) async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+    let price = session.config.heartbeat * HEARTBEATS_PER_WRITE;
+    let (mut news, mut paid_until) = (session.config.points.0.subscribe(), Instant::now());
+    loop {
+        let Exchanged { confirmed, withdrawal, .. } = news.borrow_and_update().clone();
+        let (latest, now) = (session.meta.borrow().latest_point(), Instant::now());
+        let changed =
+            confirmed.filter(|(point, _)| latest.is_none_or(|it| !it.has_state_of(point)));
+        if withdrawal.is_some() || changed.is_some_and(|(_, is_urgent)| is_urgent) {
+            session.update(|_| ()).await?;
+        } else if changed.is_some() && paid_until < now + price * BURST {
+            paid_until = paid_until.max(now) + price;
+            session.update(|_| ()).await?;
+        }
+        news.changed().await.ok();
+    }
+}

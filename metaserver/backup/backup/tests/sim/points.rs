@@ -1,0 +1,81 @@
+//! Fixed scenarios: the record of the complete time, what it keeps, and restores to it.
+
+use std::time::Duration;
+
+use metafs_backup::status::UploadStatus;
+use metafs_backup::{Area, Key, Point, PointExchange, PointKind};
+use metafs_format::Format;
+use metafs_types::moment;
+use tokio::time::sleep;
+
+use crate::history::{Leader, MINUTE, Site, cluster};
+use crate::sim::cluster::{SharedHistory, State};
+
+/// Starts a leader without any retention.
+async fn lead(site: &Site, history: &SharedHistory) -> (Leader, PointExchange) {
+    history.lock().uploads_blocks = true;
+    let points = PointExchange::default();
+    let mut leader = site.lead(history, |config| {
+        (config.points, config.object_retention) = (points.clone(), Some(Duration::ZERO));
+    });
+    leader.until(UploadStatus::synced).await;
+    (leader, points)
+}
+
+/// Records a point whose blocks take so many seconds, in which clients write on.
+async fn record(leader: &mut Leader, points: &PointExchange, seconds: u64) -> (Point, State) {
+    let (_, state) = leader.write_for(2).await.pop().unwrap();
+    let (point, _) = points.take(PointKind::WithoutWriters).await.unwrap();
+    leader.write_for(seconds).await;
+    points.confirm(true);
+    leader.until(|status| status.complete == Some(point.time())).await;
+    (point, state)
+}
+
+async fn restore(site: &Site, time: &str) -> Result<State, String> {
+    Ok(site.restore(&cluster("b", Format::NEWEST), time).await?.state)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_point_outlasts_base_backups_and_leaders_and_expires_after_the_next_one() {
+    let (site, history) = (Site::new(), cluster("a", Format::NEWEST));
+    let (mut leader, points) = lead(&site, &history).await;
+    let (first, state) = record(&mut leader, &points, 30).await;
+    drop(leader);
+    let (mut leader, points) = lead(&site, &history).await;
+    leader.write_for(60).await;
+    assert_eq!(site.contents().await.complete, Some(first.time()));
+    assert_eq!(leader.status.borrow().pins[0].index, first.index);
+    assert_eq!(restore(&site, "complete ").await.unwrap(), state);
+
+    let (_, later) = record(&mut leader, &points, 1).await;
+    for time_ms in [first.time_ms, first.time_ms / 1000 * 1000] {
+        assert_eq!(restore(&site, &moment::show(time_ms)).await.unwrap(), state);
+    }
+    sleep(MINUTE).await;
+    assert!(!site.has(Key::journal(first.position.epoch, first.position.batch)));
+    assert_eq!(leader.status.borrow().pins.len(), 1);
+    assert_eq!(restore(&site, "complete").await.unwrap(), later);
+}
+
+#[tokio::test(start_paused = true)]
+async fn damage_of_either_part_withdraws_the_time_in_the_store_and_the_pending_point() {
+    let (site, history) = (Site::new(), cluster("a", Format::NEWEST));
+    let (mut leader, points) = lead(&site, &history).await;
+    record(&mut leader, &points, 1).await;
+    points.take(PointKind::Closed).await.unwrap();
+    points.withdraw("an object is gone");
+    points.confirm(true);
+    leader.until(|status| status.withdrawn.is_some()).await;
+    drop(leader);
+    let (mut leader, points) = lead(&site, &history).await;
+    assert_eq!(leader.status.borrow().complete, None);
+    assert!(restore(&site, "complete").await.unwrap_err().contains("an object is gone"));
+
+    record(&mut leader, &points, 1).await;
+    sleep(MINUTE).await;
+    site.damage(|area| matches!(area, Area::Base(_)));
+    assert!(leader.verify().await.damage.is_some());
+    assert!(leader.verify().await.damage.is_none());
+    assert_eq!(site.contents().await.complete, None);
+}

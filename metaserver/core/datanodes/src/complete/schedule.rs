@@ -1,0 +1,135 @@
+//! Decides when the leader takes a point, and for how long commands may wait for that. Pure.
+
+use std::time::{Duration, Instant};
+
+/// The time between two points that need no measuring, with and without new log entries.
+const BUSY: Duration = Duration::from_secs(1);
+const IDLE: Duration = Duration::from_secs(3);
+/// The pause after a failure doubles between these.
+const MIN_RETRY: Duration = Duration::from_millis(250);
+const MAX_RETRY: Duration = Duration::from_secs(8);
+/// The limit for the wait of commands lies between these.
+const MIN_WAIT: Duration = Duration::from_secs(1);
+const MAX_WAIT: Duration = Duration::from_secs(5);
+
+/// The input of [`Schedule::next_turn`].
+#[derive(Clone, Copy, Debug)]
+pub struct Outlook {
+    /// For open files. `None`: they are not backed up.
+    pub interval: Option<Duration>,
+    /// See [`metafs_namespace::View::may_have_writers`].
+    pub has_writers: bool,
+    /// No point is under way, and nothing prevents one.
+    pub may_begin: bool,
+    /// The applied log index.
+    pub index: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Turn {
+    /// The next batch of the journal is the point.
+    Plain,
+    /// Open blocks are measured first. Commands that would spoil the point wait up to this time.
+    Measured(Duration),
+    /// Open blocks are only measured, so that their uploads continue while no point can begin.
+    Flush,
+}
+
+#[derive(Debug)]
+pub struct Schedule {
+    /// When the last point began that became complete, and its log index.
+    completed: Option<(Instant, u64)>,
+    flushed: Option<Instant>,
+    /// The last failure since then, and the pause after it.
+    failed: Option<(Instant, Duration)>,
+    wait: Duration,
+}
+
+impl Default for Schedule {
+    fn default() -> Self {
+        Self { completed: None, flushed: None, failed: None, wait: MIN_WAIT }
+    }
+}
+
+impl Schedule {
+    pub fn next_turn(&self, outlook: Outlook, now: Instant) -> Option<Turn> {
+        let Outlook { interval, has_writers, may_begin, index } = outlook;
+        let is_older = |time: Option<Instant>, age: Duration| time.is_none_or(|at| now >= at + age);
+        let longest = interval.map_or(MAX_RETRY, |interval| interval / 2);
+        let may_begin =
+            may_begin && self.failed.is_none_or(|(at, pause)| now >= at + pause.min(longest));
+        let (began, last_index) = self.completed.unzip();
+        // Short-lived writers may spoil each plain point, although none is seen now.
+        let measures = has_writers || self.failed.is_some();
+        match interval {
+            Some(interval) if may_begin && measures && is_older(began, interval) => {
+                Some(Turn::Measured(self.wait))
+            }
+            Some(interval) if has_writers => {
+                is_older(self.flushed.max(began), interval).then_some(Turn::Flush)
+            }
+            _ => {
+                let pause = if last_index == Some(index) { IDLE } else { BUSY };
+                (may_begin && is_older(began, pause)).then_some(Turn::Plain)
+            }
+        }
+    }
+
+    /// Notes that the flushed lengths of this time are recorded, as far as they are known.
+    pub fn record_flush(&mut self, time: Instant) {
+        self.flushed = Some(time);
+    }
+
+    /// Notes how long a measured point took until its batch. `None`: it did not get that far.
+    ///
+    /// No command waits for an attempt that is likely to fail anyway.
+    pub fn record_attempt(&mut self, took: Option<Duration>) {
+        let took = took.filter(|took| *took < MAX_WAIT);
+        self.wait =
+            took.map_or(Duration::ZERO, |took| took.saturating_mul(2).clamp(MIN_WAIT, MAX_WAIT));
+    }
+
+    pub fn record_failure(&mut self, now: Instant) {
+        let pause = self.failed.map_or(MIN_RETRY, |(_, pause)| MAX_RETRY.min(2 * pause));
+        self.failed = Some((now, pause));
+    }
+
+    pub fn record_success(&mut self, began: Instant, index: u64) {
+        (self.completed, self.failed) = (Some((began, index)), None);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const WRITING: Outlook = Outlook {
+        interval: Some(Duration::from_secs(60)),
+        has_writers: true,
+        may_begin: true,
+        index: 2,
+    };
+
+    #[test]
+    fn only_writers_slow_the_points_down_and_their_uploads_never_wait_for_one() {
+        let (mut schedule, start) = (Schedule::default(), Instant::now());
+        schedule.record_success(start, 1);
+        let turn =
+            |outlook, seconds| schedule.next_turn(outlook, start + Duration::from_secs(seconds));
+        assert_eq!([turn(WRITING, 59), turn(WRITING, 60)], [None, Some(Turn::Measured(MIN_WAIT))]);
+        assert_eq!(turn(Outlook { may_begin: false, ..WRITING }, 60), Some(Turn::Flush));
+        assert_eq!(turn(Outlook { interval: None, ..WRITING }, 1), Some(Turn::Plain));
+        let idle = Outlook { has_writers: false, index: 1, ..WRITING };
+        assert_eq!([turn(idle, 2), turn(idle, 3)], [None, Some(Turn::Plain)]);
+    }
+
+    #[test]
+    fn commands_do_not_wait_after_a_futile_attempt() {
+        let (mut schedule, now) = (Schedule::default(), Instant::now());
+        for (took, wait) in [(None, 0), (Some(2), 4), (Some(9), 0), (Some(0), 1)] {
+            schedule.record_attempt(took.map(Duration::from_secs));
+            let expected = Turn::Measured(Duration::from_secs(wait));
+            assert_eq!(schedule.next_turn(WRITING, now), Some(expected));
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Finds out when the store has all blocks of a point, and holds those that would go before that.
+//!
+//! The manager never sees the state of the point itself. What the store lacks of that state is
+//! either unstored in a later view, or was [`Dropped`] since the point began. A view may be ahead of
+//! the changes of its step, so what a view shows counts only in the next step.
+
+use std::collections::BTreeMap;
+use std::mem::take;
+use std::time::{Duration, Instant};
+
+use metafs_namespace::block_backup::{Coverage, DropCause, Dropped};
+use metafs_namespace::blocks::FileBlock;
+use metafs_types::block_jobs::{Job, JobResult, Task};
+
+use super::Backup;
+use crate::block_set::BlockSet;
+use crate::complete::{PointReport, PointRequest, PointState};
+use crate::manager::round::Round;
+
+/// Limit of held blocks.
+const MAX_HELD: usize = 100_000;
+/// Limit for the delay of a truncation, and for any hold while the DataNodes are short of space.
+const SHORT_HOLD: Duration = Duration::from_secs(10);
+/// So often the replicas of a held block may fail. No person could accept its loss.
+const MAX_FAILURES: u8 = 5;
+/// Limit of blocks in a report.
+const MAX_LISTED: usize = 1000;
+
+const REPAIR: &str = "the repair of damaged objects";
+const UPLOADS: &str = "uploads that end before their files are changed again";
+const SPACE: &str = "space on the DataNodes, to hold removed blocks until their upload";
+
+#[derive(Debug)]
+struct HeldBlock {
+    dropped: Dropped,
+    since: Instant,
+    failures: u8,
+}
+
+#[derive(Debug, Default)]
+pub(in crate::manager) struct Point {
+    /// The blocks of which the store lacked bytes at their last check.
+    pub(super) unstored: BlockSet,
+    /// From the changes of this step.
+    pub(super) dropped: Vec<Dropped>,
+    request: PointRequest,
+    state: PointState,
+    /// `None` until the checks have reached the state of the point.
+    needed: Option<BlockSet>,
+    /// Needed blocks with an upload that was ordered since then, and so has all needed bytes.
+    ordered: BlockSet,
+    /// Needed blocks that this step has found stored.
+    met: BlockSet,
+    held: BTreeMap<u64, HeldBlock>,
+    released: BlockSet,
+    /// The block that has spoiled a point since the last complete one. Truncations then wait between
+    /// points too, or a file that is cut and appended to again and again would spoil each one.
+    spoiler: Option<u64>,
+    damages: u64,
+}
+
+impl Point {
+    /// Whether the replicas of a block must be neither deleted nor cut.
+    pub fn holds(&self, id: u64) -> bool {
+        self.held.contains_key(&id)
+    }
+
+    pub(super) fn held(&self, id: u64) -> Option<Dropped> {
+        self.held.get(&id).map(|held| held.dropped.clone())
+    }
+
+    /// The blocks up to this id are uploaded first.
+    pub(super) fn last_block(&self) -> Option<u64> {
+        self.request.end.filter(|_| self.state == PointState::Waiting).map(|end| end.last_block)
+    }
+
+    /// Returns the blocks that are no longer held.
+    pub(super) fn take_released(&mut self) -> BlockSet {
+        take(&mut self.released)
+    }
+
+    pub(super) fn record_damage(&mut self) {
+        self.damages += 1;
+        self.give_up(REPAIR);
+    }
+
+    /// Notes an upload of all that a block has in the view of this step.
+    pub(super) fn start_upload(&mut self, id: u64) {
+        self.ordered.set(id, self.needed.as_ref().is_some_and(|needed| needed.contains(id)));
+    }
+
+    pub(super) fn end_job(&mut self, job: &Job, result: &JobResult) {
+        let id = job.block.id;
+        let is_uploaded = matches!(
+            (&job.task, result),
+            (Task::Upload { source: Some(_), .. }, JobResult::Pieces(_))
+        );
+        if self.ordered.remove(id) && is_uploaded {
+            self.met.insert(id);
+        }
+        let Some(Dropped { row, cause }) = self.held(id) else { return };
+        let (sent, wanted) = (job.lookup().wanted, row.prefix());
+        if is_uploaded && sent.line == wanted.line && sent.length >= wanted.length {
+            self.release(id);
+        } else if !matches!(result, JobResult::StoreFailed(..)) {
+            self.record_failure(id);
+        } else if cause == DropCause::Truncation {
+            self.spoil(id);
+        }
+    }
+
+    /// Notes that no replica of a held block could be read.
+    pub(super) fn record_failure(&mut self, id: u64) {
+        let Some(held) = self.held.get_mut(&id) else { return };
+        held.failures += 1;
+        if held.failures >= MAX_FAILURES {
+            self.spoil(id);
+        }
+    }
+
+    fn may_need(&self, id: u64) -> bool {
+        self.state == PointState::Waiting && self.needed.as_ref().is_none_or(|own| own.contains(id))
+    }
+
+    /// Whether a block was added after the point. Old blocks of HDFS may have any id.
+    fn is_later(&self, id: u64, round: &Round) -> bool {
+        self.last_block().is_some_and(|last| last < id && id <= round.pool.last_block)
+    }
+
+    fn release(&mut self, id: u64) {
+        if self.held.remove(&id).is_some() {
+            self.released.insert(id);
+        }
+    }
+
+    fn give_up(&mut self, awaited: &'static str) {
+        if matches!(self.state, PointState::Waiting | PointState::Stored) {
+            self.state = PointState::GivenUp(awaited);
+        }
+        self.released.extend(take(&mut self.held).into_keys());
+        self.needed = None;
+    }
+
+    fn spoil(&mut self, id: u64) {
+        self.spoiler = Some(id);
+        self.give_up(UPLOADS);
+    }
+
+    fn follow(&mut self, request: PointRequest) {
+        if request.number != self.request.number {
+            if self.state == PointState::Waiting {
+                self.give_up(UPLOADS);
+            }
+            (self.needed, self.ordered, self.met) = Default::default();
+            self.state = if request.is_active { PointState::Waiting } else { PointState::Idle };
+        }
+        self.request = request;
+    }
+
+    /// `may_delay`: a truncation can expect its upload soon.
+    fn take_in(&mut self, dropped: Dropped, may_delay: bool, round: &Round) {
+        let (had, cause) = (dropped.row.prefix(), dropped.cause);
+        let id = had.block;
+        if let Some(HeldBlock { dropped: first, .. }) = self.held.get_mut(&id) {
+            if cause == DropCause::Removal && first.row.line_stamp() == had.line {
+                first.cause = cause;
+            } else {
+                self.spoil(id);
+            }
+            return;
+        }
+        let is_needed = self.may_need(id) && !self.is_later(id, round);
+        let is_retrying = self.spoiler.is_some() && self.state != PointState::Waiting;
+        let holds = match cause {
+            DropCause::Removal => is_needed,
+            DropCause::Truncation => may_delay && (is_needed || is_retrying),
+            DropCause::Other => false,
+        };
+        if holds && self.held.len() < MAX_HELD {
+            self.held.insert(id, HeldBlock { dropped, since: round.now, failures: 0 });
+        } else if is_needed {
+            self.spoil(id);
+        }
+    }
+
+    fn limit_holds(&mut self, round: &Round) {
+        let is_short = !round.short_types.is_empty();
+        let overdue = self.held.iter().find(|(_, held)| {
+            round.now >= held.since + SHORT_HOLD
+                && (is_short || held.dropped.cause == DropCause::Truncation)
+        });
+        match overdue.map(|(id, _)| *id) {
+            Some(_) if is_short => self.give_up(SPACE),
+            Some(id) => self.spoil(id),
+            None => {}
+        }
+    }
+
+    /// `checked`: the earlier steps have checked all changes up to this log index.
+    fn settle(&mut self, checked: u64, is_verified: bool, round: &Round) {
+        let met = take(&mut self.met);
+        let end = self.request.end.filter(|end| checked >= end.index);
+        let Some(end) = end.filter(|_| self.state == PointState::Waiting) else { return };
+        let mut needed = self.needed.take().unwrap_or_else(|| {
+            let (mut needed, first) = (self.unstored.clone(), end.last_block);
+            let ids = self.unstored.from(first).chain(self.held.range(first..).map(|(id, _)| *id));
+            let later = Vec::from_iter(ids.filter(|id| self.is_later(*id, round)));
+            for id in later {
+                needed.remove(id);
+                self.release(id);
+            }
+            needed
+        });
+        needed.remove_all(&met);
+        if needed.is_empty() && self.held.is_empty() && is_verified {
+            (self.state, self.spoiler) = (PointState::Stored, None);
+        }
+        self.needed = Some(needed);
+    }
+}
+
+impl Backup {
+    /// What prevents any point, and the blocks that this concerns.
+    fn point_obstacle(&self) -> Option<(&'static str, Option<&BlockSet>)> {
+        if !self.damaged.is_empty() {
+            Some((REPAIR, Some(&self.damaged)))
+        } else if self.context.era.is_none() || !self.context.has_pieces {
+            Some(("the start of the uploads of blocks", None))
+        } else if self.checked.is_none() {
+            Some(("the leader's check of all blocks", None))
+        } else {
+            let copies = ("the copying of blocks from a former store", Some(&self.borrowed));
+            (!self.borrowed.is_empty()).then_some(copies)
+        }
+    }
+
+    /// Call it before the results and the checks of a step.
+    pub(super) fn advance_point(&mut self, request: PointRequest, round: &Round) {
+        let obstacle = self.point_obstacle().map(|(awaited, _)| awaited);
+        let may_delay = self.store_failures.age(round.now) < SHORT_HOLD;
+        let point = &mut self.point;
+        point.follow(request);
+        for dropped in take(&mut point.dropped) {
+            point.take_in(dropped, may_delay, round);
+        }
+        if let Some(awaited) = obstacle {
+            point.give_up(awaited);
+        }
+        point.limit_holds(round);
+        point.settle(self.checked.map_or(0, |(index, _)| index), !self.facts.is_unverified, round);
+    }
+
+    /// `is_written_off`: the block is lost, and its file is deleted.
+    pub(super) fn check_for_point(
+        &mut self,
+        id: u64,
+        block: Option<&FileBlock>,
+        is_written_off: bool,
+    ) {
+        let (context, point) = (&self.context, &mut self.point);
+        let lacks = context.is_enabled
+            && block
+                .is_some_and(|row| row.coverage(row.prefix(), &context.eras) != Coverage::Stored);
+        if lacks && !is_written_off {
+            point.unstored.insert(id);
+        } else if point.unstored.remove(id) && point.may_need(id) {
+            if lacks {
+                // The point may be from before the deletion, and still have the file.
+                point.give_up(UPLOADS);
+            } else if point.needed.is_some() {
+                point.met.insert(id);
+            }
+        }
+    }
+
+    /// Returns the report with the number of the request that it answers.
+    pub fn point_report(&self) -> (u64, PointReport) {
+        let (point, (obstacle, concerned)) = (&self.point, self.point_obstacle().unzip());
+        let awaited = concerned.flatten().or(point.needed.as_ref());
+        let blocks = match awaited {
+            Some(set) => Vec::from_iter(set.from(0).take(MAX_LISTED)),
+            None => Vec::from_iter(point.spoiler),
+        };
+        let lengths = point.held.values().map(|held| held.dropped.row.extent());
+        let report = PointReport {
+            state: point.state,
+            obstacle,
+            block_count: awaited.map_or(blocks.len() as u64, BlockSet::len),
+            blocks,
+            held_blocks: point.held.len() as u64,
+            held_bytes: lengths.fold(0, u64::saturating_add),
+            damages: point.damages,
+            is_damaged: !self.damaged.is_empty(),
+        };
+        (point.request.number, report)
+    }
+}

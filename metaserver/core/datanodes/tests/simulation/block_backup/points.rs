@@ -1,0 +1,144 @@
+//! Scenarios of one cluster whose files change before the store has the blocks of a point.
+
+use bytes::Bytes;
+use metafs_datanodes::complete::{PointEnd, PointState};
+use metafs_namespace::blocks::FileBlock;
+
+use super::blocks;
+use super::marks::with_block;
+use super::pieces::flush;
+use super::store::Store;
+use crate::cluster::{Cluster, DEAD_AFTER};
+
+/// The rows of a point, each with the bytes that a restore must give.
+type Promise = Vec<(FileBlock, Bytes)>;
+
+fn take_point(cluster: &Cluster) -> Promise {
+    let last_block = cluster.view().block_pool().unwrap().unwrap().last_block;
+    cluster.known().begin_point();
+    cluster.known().fix_point(PointEnd { index: cluster.index, last_block });
+    let bytes = |row: &FileBlock| cluster.written[&row.block.id].slice(..row.extent() as usize);
+    blocks(cluster).iter().map(|row| (row.clone(), bytes(row))).collect()
+}
+
+fn state(cluster: &Cluster) -> PointState {
+    cluster.known().point_report().unwrap().state
+}
+
+fn assert_stored(cluster: &Cluster, store: &Store, promise: &Promise) {
+    assert_eq!(state(cluster), PointState::Stored);
+    for (row, bytes) in promise {
+        assert_eq!(store.saved(&cluster.view().eras().unwrap(), row), *bytes, "{row:?}");
+    }
+}
+
+fn assert_next_point_is_stored(cluster: &mut Cluster, store: &mut Store) {
+    assert!(matches!(state(cluster), PointState::GivenUp(_)), "{:?}", state(cluster));
+    let promise = take_point(cluster);
+    store.run(cluster, 15);
+    assert_stored(cluster, store, &promise);
+}
+
+#[test]
+fn removed_blocks_of_a_point_are_held_until_their_upload_and_later_ones_are_not() {
+    let (mut cluster, mut store, _) = with_block();
+    let (closed, open) = (cluster.write(1, &[0], false), cluster.begin(1, &[0]));
+    flush(&mut cluster, open);
+    let promise = take_point(&cluster);
+    let later = cluster.write(1, &[0], false);
+    [closed, open, later].into_iter().for_each(|id| cluster.delete(id));
+    store.is_down = true;
+    store.run(&mut cluster, 20);
+    let report = cluster.known().point_report().unwrap();
+    assert_eq!(
+        (report.state, report.held_blocks, report.held_bytes),
+        (PointState::Waiting, 2, 200)
+    );
+    assert!(cluster.holders(later).is_empty());
+    store.is_down = false;
+    store.run(&mut cluster, 20);
+    assert_stored(&cluster, &store, &promise);
+    assert!(cluster.holders(closed).is_empty() && cluster.holders(open).is_empty());
+}
+
+#[test]
+fn a_block_that_grows_in_each_step_does_not_delay_a_point() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.begin(1, &[0]);
+    flush(&mut cluster, id);
+    let promise = take_point(&cluster);
+    for _ in 0..10 {
+        flush(&mut cluster, id);
+        store.run(&mut cluster, 1);
+    }
+    assert_stored(&cluster, &store, &promise);
+}
+
+#[test]
+fn a_truncation_waits_for_the_upload_but_not_for_a_failing_store() {
+    for is_down in [false, true] {
+        let (mut cluster, mut store, _) = with_block();
+        let id = cluster.write(1, &[0], false);
+        let promise = take_point(&cluster);
+        cluster.truncate(id);
+        store.is_down = is_down;
+        store.run(&mut cluster, 9);
+        assert!(cluster.stored(id).unwrap().block.is_finished());
+        store.is_down = false;
+        match is_down {
+            true => assert_next_point_is_stored(&mut cluster, &mut store),
+            false => assert_stored(&cluster, &store, &promise),
+        }
+    }
+}
+
+#[test]
+fn a_new_line_before_the_upload_gives_the_point_up() {
+    let (mut cluster, mut store, _) = with_block();
+    store.is_down = true;
+    let id = cluster.write(1, &[0], true);
+    store.run(&mut cluster, 10);
+    take_point(&cluster);
+    cluster.append(id, false);
+    store.is_down = false;
+    store.run(&mut cluster, 10);
+    assert_next_point_is_stored(&mut cluster, &mut store);
+}
+
+#[test]
+fn full_datanodes_end_the_holds() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.write(1, &[0], false);
+    take_point(&cluster);
+    cluster.delete(id);
+    (store.is_down, cluster.datanodes[0].remaining) = (true, 0);
+    store.run(&mut cluster, 20);
+    assert!(cluster.holders(id).is_empty());
+    assert_next_point_is_stored(&mut cluster, &mut store);
+}
+
+#[test]
+fn a_lost_block_is_named_until_its_file_is_deleted() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.write(1, &[0], false);
+    super::wipe(&mut cluster);
+    take_point(&cluster);
+    store.run(&mut cluster, DEAD_AFTER + 10);
+    let report = cluster.known().point_report().unwrap();
+    assert_eq!((report.state, report.blocks), (PointState::Waiting, vec![id]));
+    cluster.delete(id);
+    store.run(&mut cluster, 30);
+    assert_next_point_is_stored(&mut cluster, &mut store);
+}
+
+#[test]
+fn damage_gives_the_point_up_even_if_it_is_repaired_at_once() {
+    let (mut cluster, mut store, id) = with_block();
+    take_point(&cluster);
+    store.objects.clear();
+    cluster.known().doubt_objects(&[id]);
+    store.run(&mut cluster, 10);
+    let report = cluster.known().point_report().unwrap();
+    assert_eq!((report.damages, report.is_damaged), (1, false));
+    assert_next_point_is_stored(&mut cluster, &mut store);
+}
