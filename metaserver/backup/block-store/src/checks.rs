@@ -66,6 +66,11 @@ impl Checks {
         (self.is_alarmed, self.has_further_damage) = (true, true);
     }
 
+    /// 1 during an alarm, and 2 if its sample has met further damage.
+    pub fn level(&self) -> u8 {
+        u8::from(self.is_alarmed) + u8::from(self.is_sampling && self.has_further_damage)
+    }
+
     /// Returns whether it is new.
     pub fn add_namespace_damage(&mut self, found_ms: i64) -> bool {
         let is_new = self.namespace_ms.replace(found_ms) != Some(found_ms);

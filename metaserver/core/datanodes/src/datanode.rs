@@ -56,6 +56,8 @@ pub(crate) struct Datanode {
     pub is_reported: bool,
     /// It has sent any full report.
     pub is_known: bool,
+    /// The first of these had replicas.
+    pub came_with_replicas: bool,
     /// The time of the heartbeat that preceded the end of its last full report.
     pub last_report: Option<Instant>,
     /// It has registered between the end of a full report and its next heartbeat.
@@ -101,6 +103,7 @@ impl Datanode {
             is_outside: false,
             is_reported: false,
             is_known: false,
+            came_with_replicas: false,
             last_report: None,
             may_skip_report: false,
             is_replaced: false,

@@ -40,6 +40,8 @@ pub struct BackupFacts {
     pub is_unverified: bool,
     /// Either part of the backup is damaged, or the checks after damage have not ended.
     pub has_known_damage: bool,
+    /// The next leader would learn of damage only from the marks, so no repair may replace them.
+    pub is_alarm_unsaved: bool,
     /// The leader has not found out yet whether the cluster may open an era at its place.
     pub opens_no_era: bool,
     /// The next step gets, or earlier ones got, all changes of blocks up to this log index.

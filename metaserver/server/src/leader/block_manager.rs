@@ -95,8 +95,9 @@ fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
     let cluster = node.cluster_id().unwrap_or_default();
     let eras = node.view(|view| view.uploads_blocks().ok()?.then(|| view.eras().ok())?);
     let may_open = |eras: Eras| server.block_backup().home.lock().may_open_era(&eras, &cluster);
-    drop(server.backup_findings());
+    let is_alarm_unsaved = server.backup_findings().is_alarm_unsaved();
     BackupFacts {
+        is_alarm_unsaved,
         has_known_damage: server.block_backup().has_known_damage(),
         opens_no_era: !eras.ok().flatten().is_some_and(may_open),
         is_unverified: verification.verified_ms.is_none() || verification.error.is_some(),

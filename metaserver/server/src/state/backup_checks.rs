@@ -28,10 +28,18 @@ pub(crate) struct Findings {
     pub uploaded_bytes: u64,
     /// Names the term, the era and the place whose ledger was read, and has that ledger.
     pub recalled: Option<(String, Ledger)>,
+    /// The [`Checks::level`] before the last attempt to write the ledger.
+    pub saved_level: u8,
     /// A task runs the checks. Without one, no alarm could end.
     pub is_watched: bool,
     /// Either part has damage that is not repaired yet.
     is_damaged: bool,
+}
+
+impl Findings {
+    pub fn is_alarm_unsaved(&self) -> bool {
+        self.checks.level() > self.saved_level
+    }
 }
 
 impl BlockBackup {

@@ -165,6 +165,15 @@ impl Datanodes {
         Ok((!blocks.is_empty()).then_some(LostFile { file, length, last_block, blocks }))
     }
 
+    /// Whether DataNodes of a restored cluster's predecessor may still register. Its disks count as
+    /// lost if DataNodes have reported, and all of them were empty.
+    pub fn expects_former_datanodes(&self, now: Instant) -> bool {
+        let state = self.state.read();
+        let all = || state.datanodes.values();
+        state.expects_datanodes(now)
+            && (all().any(|own| own.came_with_replicas) || !all().any(|own| own.is_known))
+    }
+
     /// Why a block without a replica cannot be read from the store now, although it may be there.
     pub fn store_fault(&self, eras: &Eras, row: &FileBlock) -> Option<Obstacle> {
         let state = self.state.read();

@@ -57,6 +57,17 @@ impl LostFile {
         if last.row.is_being_written() { &self.blocks[first..] } else { &[] }
     }
 
+    /// Lets the cut of blocks up to this stamp wait for their DataNodes. No other acceptance has to
+    /// wait, because it ends when they return.
+    pub fn postpone_cut(&mut self, inherited_stamp: u64) {
+        let cut = self.end().len();
+        for block in self.blocks.iter_mut().rev().take(cut) {
+            if block.row.block.generation_stamp <= inherited_stamp {
+                block.obstacle.get_or_insert(Obstacle::Datanode);
+            }
+        }
+    }
+
     /// What the namespace must apply, in this order. It is empty while there is an obstacle.
     pub fn plan(&self) -> Vec<Acceptance> {
         if self.obstacle().is_some() {
@@ -90,6 +101,15 @@ mod tests {
         });
         let count = blocks.len() as u64;
         LostFile { file: 1, length: 10 * count, last_block: count - 1, blocks: lost.collect() }
+    }
+
+    #[test]
+    fn only_the_cut_of_an_inherited_block_waits_for_former_datanodes() {
+        for (blocks, stamp, waits) in [("lo", 1, true), ("lo", 0, false), (".l", 1, false)] {
+            let mut lost = file(blocks);
+            lost.postpone_cut(stamp);
+            assert_eq!(lost.plan().is_empty(), waits);
+        }
     }
 
     #[test]

@@ -96,8 +96,11 @@ impl Manager {
                     .missing
                     .set(id, stored.block.block.length > 0 && is_unreadable(stored));
             }
-            // Its writer replaces DataNodes that fail.
-            (_, Some(stored)) if stored.block.has_targets() => {}
+            // Its writer replaces DataNodes that fail, unless all of them do.
+            (_, Some(stored)) if stored.block.has_targets() => {
+                let is_lost = self.has_lost_flushed(state, round, &stored.block, &holders);
+                self.findings.missing.set(id, is_lost);
+            }
             // An append has opened it, and may have failed before it had a pipeline.
             (_, Some(stored)) if stored.block.is_being_written() => {
                 self.findings.missing.set(id, is_unreadable(stored));

@@ -12,6 +12,24 @@ use crate::state::State;
 const MAX_BLOCKS: usize = 1000;
 
 impl Manager {
+    /// Whether an open block has flushed bytes that neither a live DataNode nor the store has.
+    pub(super) fn has_lost_flushed(
+        &self,
+        state: &State,
+        round: &Round,
+        row: &FileBlock,
+        holders: &[Holder],
+    ) -> bool {
+        // In a read-only cluster, the row cannot record what the store has.
+        let is_known = self.forecast.is_none()
+            && !round.awaits_reports
+            && !self.backup.ends.holds(row.block.id);
+        is_known
+            && row.stored_length() < row.extent()
+            && !objects::has_usable_replica(row, holders)
+            && !state.has_live_target(row, round.now)
+    }
+
     /// Ends the check of a block.
     pub(super) fn record_loss(
         &mut self,

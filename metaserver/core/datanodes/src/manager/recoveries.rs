@@ -88,7 +88,9 @@ impl Recoveries {
         };
         let is_copy = stored.copy_of().is_some();
         let has_room = self.blocks.len() < MAX_RECOVERIES || self.blocks.contains_key(&block.id);
-        let is_deserted = holders.is_empty() && is_deserted(state, round, stored);
+        // Only a person may accept the loss of bytes that are known to be flushed.
+        let lacks_flushed = stored.stored_length() < stored.extent();
+        let is_deserted = holders.is_empty() && !lacks_flushed && is_deserted(state, round, stored);
         let mut pipeline = stored.pipeline.iter().flatten();
         let is_void = is_deserted && pipeline.all(|to| state.replaced.contains(&to.datanode));
         // A DataNode that is only late may have data: HBase flushes without recording a length. So

@@ -211,6 +211,7 @@ impl Datanodes {
         if !datanode.is_known && datanode.last_seen < state.last_awaited + REPORT_TIME {
             state.last_awaited = state.last_awaited.max(datanode.last_seen);
         }
+        datanode.came_with_replicas |= !datanode.is_known && datanode.highest.block > 0;
         (datanode.is_reported, datanode.is_known) = (true, true);
         datanode.last_report = Some(datanode.last_seen);
         let orders = &mut datanode.orders;

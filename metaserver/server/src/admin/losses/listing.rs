@@ -70,7 +70,7 @@ impl Selection {
         known: &Datanodes,
     ) -> Result<(Vec<Entry>, Option<u64>), RowsError> {
         let (found, next) = files(view, known, self.premises(view)?, self.first)?;
-        Ok((self.entries(view, found)?, next))
+        Ok((self.entries(view, known, found)?, next))
     }
 
     /// Examines the files of a page once more.
@@ -84,7 +84,7 @@ impl Selection {
         for entry in page {
             found.extend(known.lost_file(view, entry.lost.file, premises, Instant::now())?);
         }
-        self.entries(view, found)
+        self.entries(view, known, found)
     }
 
     fn premises<R: Rows + ?Sized>(&self, view: &View<'_, R>) -> Result<Premises, RowsError> {
@@ -97,8 +97,13 @@ impl Selection {
     fn entries<R: Rows + ?Sized>(
         &self,
         view: &View<'_, R>,
-        found: Vec<LostFile>,
+        known: &Datanodes,
+        mut found: Vec<LostFile>,
     ) -> Result<Vec<Entry>, RowsError> {
+        if known.expects_former_datanodes(Instant::now()) {
+            let inherited_stamp = self.premises(view)?.inherited_stamp;
+            found.iter_mut().for_each(|lost| lost.postpone_cut(inherited_stamp));
+        }
         let mut kept = view.kept_paths(&Vec::from_iter(found.iter().map(|lost| lost.file)))?;
         let mut entries = Vec::new();
         for lost in found {

@@ -72,8 +72,22 @@ impl Duty for LedgerKeeper {
     const NAME: &'static str = "the ledger of the block backup";
 
     async fn lead(&mut self, member: &Member, term: Term) -> Step {
+        let level = member.server.backup_findings().checks.level();
+        let step = self.keep(member, term).await;
+        // Also after an error: a ledger that cannot be written must not stop repairs.
+        member.server.block_backup().findings.lock().saved_level = level;
+        step
+    }
+
+    async fn follow(&mut self, member: &Member) -> Step {
+        *member.server.block_backup().findings.lock() = Findings::default();
+        Ok(IDLE_PAUSE)
+    }
+}
+
+impl LedgerKeeper {
+    async fn keep(&mut self, member: &Member, term: Term) -> Step {
         let Member { server, node } = member;
-        drop(server.backup_findings());
         let (eras, uploads) =
             (node.view(|view| view.eras())??, node.view(|view| view.uploads_blocks())??);
         let cluster = node.cluster_id().unwrap_or_default();
@@ -92,13 +106,6 @@ impl Duty for LedgerKeeper {
         Ok(IDLE_PAUSE)
     }
 
-    async fn follow(&mut self, member: &Member) -> Step {
-        *member.server.block_backup().findings.lock() = Findings::default();
-        Ok(IDLE_PAUSE)
-    }
-}
-
-impl LedgerKeeper {
     async fn save(&mut self, member: &Member, shelf: &Shelf, term: u64) -> anyhow::Result<()> {
         let shared = member.server.block_backup();
         let present = |saved: &Ledger| {

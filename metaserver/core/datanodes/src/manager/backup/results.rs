@@ -57,6 +57,10 @@ impl Backup {
         self.advance_point(board.point, round);
         let (mut marks, mut lists) = (Vec::new(), Vec::new());
         for (job, result) in take(&mut board.finished) {
+            if self.facts.is_alarm_unsaved && self.damaged.contains(job.block.id) {
+                board.finished.push((job, result));
+                continue;
+            }
             self.point.end_job(&job, &result);
             self.archived.record(board, &job, &result, now);
             match (self.finish(board, &job, result, now), &job.lookup) {

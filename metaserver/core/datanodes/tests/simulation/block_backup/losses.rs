@@ -7,6 +7,7 @@ use metafs_namespace::command::BlockOp;
 use super::marks::with_block;
 use super::{blocks, status, wipe};
 use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::restores::restore;
 
 fn loss(cluster: &Cluster, id: u64, gives_up_store: bool) -> Option<LostFile> {
     let (file, premises) =
@@ -71,4 +72,20 @@ fn a_failing_store_is_given_up_only_if_it_is_a_former_one_and_on_request() {
     accept(&mut cluster, id);
     store.run(&mut cluster, 70);
     assert_eq!(problems(&cluster), 0);
+}
+
+#[test]
+fn a_restored_cluster_expects_former_datanodes_unless_only_empty_ones_have_come() {
+    for keeps_disks in [true, false] {
+        let (mut cluster, ..) = with_block();
+        let rows = cluster.rows.clone();
+        if !keeps_disks {
+            wipe(&mut cluster);
+        }
+        restore(&mut cluster, &rows);
+        for (seconds, expects) in [(0, true), (5, keeps_disks), (DEAD_AFTER, false)] {
+            cluster.run(seconds);
+            assert_eq!(cluster.known().expects_former_datanodes(cluster.now), expects);
+        }
+    }
 }

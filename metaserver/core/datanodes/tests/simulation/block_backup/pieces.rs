@@ -103,6 +103,20 @@ fn an_open_block_is_uploaded_as_it_is_flushed_and_a_late_length_misses_the_next_
 }
 
 #[test]
+fn an_open_block_that_has_lost_flushed_bytes_is_missing_and_no_recovery_closes_it() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.begin(1, &[0]);
+    flush(&mut cluster, id);
+    wipe(&mut cluster);
+    store.run(&mut cluster, DEAD_AFTER + 60);
+    assert_eq!(cluster.status().missing, 1);
+    cluster.mutate(Mutation::RecoverLease { path: path(id), holder: "other".into() }).unwrap();
+    cluster.known().request_close(id);
+    store.run(&mut cluster, 20);
+    assert_eq!((cluster.status().missing, row(&cluster, id).is_open()), (1, true));
+}
+
+#[test]
 fn a_restored_open_block_has_all_stored_bytes_or_exactly_those_of_a_complete_time() {
     for (is_complete, keeps_disks, length) in
         [(false, false, 300), (true, false, 200), (true, true, 200)]

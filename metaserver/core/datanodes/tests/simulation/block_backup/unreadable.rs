@@ -1,7 +1,9 @@
 //! Objects that the store archives, or does not find for a while.
 
+use metafs_datanodes::BackupFacts;
+
 use super::store::Store;
-use super::{blocks, enable, status, wipe};
+use super::{blocks, enable, status, take_jobs, wipe};
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::faults::DATANODES;
 
@@ -73,4 +75,24 @@ fn damage_is_news_once_whether_it_is_repaired_or_stays() {
             assert_eq!(cluster.known().take_damage(true), (stays, is_new));
         }
     }
+}
+
+#[test]
+fn a_repaired_mark_stays_damaged_until_the_alarm_is_saved() {
+    let (mut cluster, mut store, id) = with_object();
+    store.objects.clear();
+    cluster.known().doubt_objects(&[id]);
+    let uploader = Some("cluster".into());
+    let facts = BackupFacts { uploader, is_alarm_unsaved: true, ..Default::default() };
+    cluster.servers[cluster.leader].manager.as_mut().unwrap().set_backup_facts(facts);
+    for _ in 0..10 {
+        cluster.run(1);
+        for job in take_jobs(cluster.known()) {
+            let result = store.work(&mut cluster, &job);
+            cluster.known().finish_job(job, result, cluster.now);
+        }
+    }
+    assert_eq!((store.objects.len(), blocks(&cluster)[0].backed_up()), (1, None));
+    store.run(&mut cluster, 5);
+    assert!(blocks(&cluster)[0].backed_up().is_some());
 }
