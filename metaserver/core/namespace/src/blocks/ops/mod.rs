@@ -131,8 +131,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.block_changes.blocks.push(block.block.id);
         let (before, mut next) = (self.block(id, index)?, block.clone());
         self.keep_line(&before, &mut next)?;
-        (next.tier, next.sharing) = (before.tier, before.sharing);
         next.lost_from = before.lasting_loss(next.block.length);
+        (next.tier, next.sharing) = (before.tier, before.sharing);
         if !next.sharing.is_empty() {
             self.follow_copy(&mut next)?;
         }
