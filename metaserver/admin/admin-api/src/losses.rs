@@ -18,7 +18,7 @@ pub struct LossRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Losses {
-    pub files: Vec<Loss>,
+    pub files: Vec<FileLoss>,
     pub next: Option<u64>,
     /// What the leader waits for before it knows all losses.
     pub waits_for: Option<String>,
@@ -27,7 +27,7 @@ pub struct Losses {
 /// What a file lacks under one of its paths.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Loss {
+pub struct FileLoss {
     pub path: String,
     /// The id under which undelete keeps the file, which had this path.
     pub deletion: Option<u64>,

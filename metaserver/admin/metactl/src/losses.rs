@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use metafs_admin_api::{Client, Loss, LossRequest, LossState};
+use metafs_admin_api::{Client, FileLoss, LossRequest, LossState};
 use serde_json::json;
 
 use crate::cluster_client::ClusterClient;
@@ -37,7 +37,7 @@ pub struct Args {
 #[derive(Default)]
 struct Report {
     /// Those that are not printed yet.
-    files: Vec<Loss>,
+    files: Vec<FileLoss>,
     lost: u64,
     accepted: u64,
     accepted_before: u64,
@@ -98,7 +98,7 @@ impl Report {
         }
     }
 
-    fn add(&mut self, loss: Loss, lists_all: bool) {
+    fn add(&mut self, loss: FileLoss, lists_all: bool) {
         let count = match loss.state {
             LossState::Lost => &mut self.lost,
             LossState::Accepted => &mut self.accepted,
@@ -148,8 +148,8 @@ impl Report {
     }
 }
 
-fn rows(files: &[Loss]) -> String {
-    let row = |loss: &Loss| {
+fn rows(files: &[FileLoss]) -> String {
+    let row = |loss: &FileLoss| {
         let state = match loss.state {
             LossState::Lost if loss.obstacle.is_some() => "waits",
             LossState::Lost => "lost",
@@ -183,7 +183,8 @@ pub async fn warning(leader: &Client, path: Option<String>) -> Option<String> {
     loop {
         // A leader of version 0.3.0 has no such list.
         let page = leader.losses(&request, false).await.ok()?;
-        let is_live = |loss: &&Loss| loss.deletion.is_none() && !loss.path.contains("/.snapshot/");
+        let is_live =
+            |loss: &&FileLoss| loss.deletion.is_none() && !loss.path.contains("/.snapshot/");
         if let Some(loss) = page.files.iter().find(is_live) {
             let path = visible(&loss.path);
             return Some(format!(
@@ -201,11 +202,11 @@ mod tests {
     #[test]
     fn an_acceptance_fails_and_says_why_if_a_loss_waits() {
         let (mut report, loss) =
-            (Report::default(), Loss { path: "/a\nb".into(), ..Loss::default() });
-        report.add(Loss { state: LossState::AcceptedBefore, ..loss.clone() }, false);
+            (Report::default(), FileLoss { path: "/a\nb".into(), ..FileLoss::default() });
+        report.add(FileLoss { state: LossState::AcceptedBefore, ..loss.clone() }, false);
         assert!(report.files.is_empty() && report.verdict(true).is_ok());
         report.add(
-            Loss { obstacle: Some("it is archived".into()), deletion: Some(7), ..loss },
+            FileLoss { obstacle: Some("it is archived".into()), deletion: Some(7), ..loss },
             false,
         );
         assert!(rows(&report.files).contains("/a\\nb (kept deletion 7)"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use metafs_admin_api::{Loss, LossState};
+use metafs_admin_api::{FileLoss, LossState};
 use metafs_datanodes::Datanodes;
 use metafs_datanodes::losses::{LostBlock, LostFile, Obstacle, Premises};
 use metafs_namespace::features::LOSSES;
@@ -22,7 +22,7 @@ const CUTS_OTHER: &str = "its live or deleted file would be cut too. Name the pa
 
 pub(super) struct Entry {
     pub lost: LostFile,
-    pub paths: Vec<Loss>,
+    pub paths: Vec<FileLoss>,
     pub plan: Vec<Acceptance>,
 }
 
@@ -139,11 +139,11 @@ impl Selection {
             .map(Obstacle::text)
             .or((is_outside && cut_to.is_some()).then_some(CUTS_OTHER))
             .or((!can_record && !is_plain_cut).then_some(NEEDS_FORMAT));
-        let common = Loss {
+        let common = FileLoss {
             block: lost.blocks.first().map(|own| own.row.block.to_string()).unwrap_or_default(),
             state: if lost.is_accepted() { LossState::AcceptedBefore } else { LossState::Lost },
             obstacle: obstacle.map(str::to_owned),
-            ..Loss::default()
+            ..FileLoss::default()
         };
         let mut paths = Vec::new();
         if let Some((deletion, path)) = own.filter(|_| !is_outside)
@@ -151,12 +151,12 @@ impl Selection {
         {
             let lost_bytes =
                 lost.blocks.iter().map(LostBlock::lost_bytes).fold(0, u64::saturating_add);
-            paths.push(Loss { path, deletion, lost_bytes, cut_to, ..common.clone() });
+            paths.push(FileLoss { path, deletion, lost_bytes, cut_to, ..common.clone() });
         }
         let more_snapshots = snapshots.len().saturating_sub(MAX_SNAPSHOTS) as u64;
         for SnapshotLoss { path, lost_bytes } in snapshots.into_iter().take(MAX_SNAPSHOTS) {
             let obstacle = obstacle.or((!can_record && lost_bytes > 0).then_some(NEEDS_FORMAT));
-            paths.push(Loss {
+            paths.push(FileLoss {
                 path,
                 lost_bytes,
                 obstacle: obstacle.map(str::to_owned),
