@@ -20,7 +20,7 @@ use crate::Backend;
 
 /// Blocks that are measured at a time.
 const CONCURRENCY: usize = 32;
-/// After the first length, the other DataNodes of a block get this time.
+/// Once a length is known, the other DataNodes of a block get this time.
 const GRACE: Duration = Duration::from_millis(30);
 
 /// Returns for each of the open `blocks` at least what was flushed before its row was read.
@@ -62,30 +62,54 @@ impl Asker<'_> {
         for location in locations.iter().take(MAX_ASKED) {
             questions.push(self.access.ask_length("metafs", &self.pool, block.block, location));
         }
-        let (mut lengths, mut without_replica, mut deadline) = (Vec::new(), 0, self.deadline);
+        let mut answers = Answers { asked: questions.len(), ..Answers::default() };
+        let mut deadline = self.deadline;
         while let Ok(Some(answer)) = timeout_at(deadline, questions.next()).await {
             match answer {
                 Ok(length) => {
-                    lengths.push(length);
-                    deadline = deadline.min(Instant::now() + GRACE);
+                    answers.lengths.push(length);
+                    if answers.flushed(block).is_some() {
+                        deadline = deadline.min(Instant::now() + GRACE);
+                    }
                 }
-                Err(error) if error.kind() == io::ErrorKind::NotFound => without_replica += 1,
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                    answers.without_replica += 1
+                }
                 Err(error) => tracing::debug!(block = %block.block, %error, "no visible length"),
             }
         }
-        decide(block, &lengths, without_replica)
+        answers.flushed(block)
     }
 }
 
-/// Combines the `lengths` that DataNodes have told. So many others have no replica.
-fn decide(block: &FileBlock, lengths: &[u64], without_replica: usize) -> Option<u64> {
-    let targets = block.pipeline.as_ref().map_or(0, Vec::len);
-    // HBase writes to each DataNode itself, so one may be ahead, and a recovery takes the shortest
-    // replica. Without a recorded pipeline, the writer may have left a replica out.
-    let told = if targets > 0 { lengths.iter().min() } else { lengths.iter().max() };
-    let is_new = block.extent().max(block.block.length) == 0
-        && without_replica >= targets.clamp(1, MAX_ASKED);
-    told.map(|length| block.extent().max(*length)).or(is_new.then_some(0))
+/// What DataNodes have told about an open block.
+#[derive(Debug, Default)]
+pub struct Answers {
+    /// The number of DataNodes that were asked.
+    pub asked: usize,
+    /// The visible lengths of their replicas.
+    pub lengths: Vec<u64>,
+    /// So many have answered that they have no replica.
+    pub without_replica: usize,
+}
+
+impl Answers {
+    /// Returns at least the flushed length, if the answers show it.
+    pub fn flushed(&self, block: &FileBlock) -> Option<u64> {
+        let (targets, lengths) = (block.pipeline.as_ref().map_or(0, Vec::len), &self.lengths);
+        let told = if targets > 0 {
+            // HBase writes to each DataNode itself, so one may be ahead, and a recovery takes the
+            // shortest replica.
+            lengths.iter().min()
+        } else {
+            // Without a recorded pipeline, the writer may have left out a replica that has not grown.
+            let are_all = lengths.len() + self.without_replica >= self.asked;
+            lengths.iter().max().filter(|length| are_all || **length > block.block.length)
+        };
+        let is_new = block.extent().max(block.block.length) == 0
+            && self.without_replica >= targets.clamp(1, MAX_ASKED);
+        told.map(|length| block.extent().max(*length)).or(is_new.then_some(0))
+    }
 }
 
 #[cfg(test)]
@@ -93,6 +117,16 @@ mod tests {
     use metafs_namespace::blocks::{Block, Target};
 
     use super::*;
+
+    fn decide(block: &FileBlock, lengths: &[u64], without_replica: usize) -> Option<u64> {
+        Answers { asked: 3, lengths: lengths.to_vec(), without_replica }.flushed(block)
+    }
+
+    #[test]
+    fn an_append_without_a_recorded_pipeline_is_idle_only_if_all_replicas_say_so() {
+        let open = FileBlock::written(Block { length: 5, ..Block::default() }, Vec::new());
+        assert_eq!((decide(&open, &[5, 5], 0), decide(&open, &[5, 5], 1)), (None, Some(5)));
+    }
 
     #[test]
     fn a_block_is_empty_only_if_it_is_new_and_its_whole_pipeline_says_so() {
