@@ -41,7 +41,11 @@ impl World {
             // A truncation may have dropped the piece that is gone.
             if let Some(mark) = mark.filter(|mark| mark.is_damaged) {
                 let era = eras.all[mark.era as usize].name;
-                let is_cause = |name: &Name| (name.era, name.piece.block) == (era, block.id);
+                let names = Name::marked(&eras, &row);
+                let is_cause = |name: &Name| {
+                    let is_own = (name.era, name.piece.block) == (era, names[0].piece.block);
+                    names.contains(name) || (is_own && name.piece.start >= mark.valid)
+                };
                 assert!(self.removed.iter().any(is_cause), "a mark is not damaged: {row:?}");
             }
         }
@@ -58,7 +62,7 @@ impl World {
                 && cluster.datanodes.iter().all(|datanode| datanode.read(row.block).is_none());
             // A fault may have destroyed the other copy after the leader had seen it.
             let is_excused = cluster.promised[&id].1 > 0
-                || (self.unlucky.contains(&id) && self.store.checked.contains(&id));
+                || (self.is_unlucky(id) && self.store.checked.contains(&id));
             if !was_last || is_excused || !self.owns(site) {
                 continue;
             }
@@ -81,8 +85,12 @@ impl World {
             (backup.unwrap_or(&self.backups[self.sites[at].backup]), self.sites[at].chain);
         // After the loss of an object, a block may fall back on a former one that is being deleted.
         let id = name.piece.block;
-        let is_twin = |other: &Name| *other != name && other.piece.block == id;
-        if self.unlucky.contains(&id) && self.removed.iter().any(is_twin) {
+        let is_twin = |other: &Name| {
+            let overlaps = other.piece.start < name.piece.end && name.piece.start < other.piece.end;
+            let stands_in = *other != name && overlaps && self.destroyed.contains(other);
+            other.piece.block == id && (other.era != name.era || stands_in)
+        };
+        if self.is_unlucky(id) && self.removed.iter().any(is_twin) {
             return Vec::new();
         }
         let owner = self.sites.iter().filter(|site| site.chain == backup.chain && self.owns(site));
@@ -199,8 +207,12 @@ impl World {
                     let may_be_marked = open.is_none_or(|era| {
                         era.name == name.era && name.piece.end >= row.block.length
                     });
+                    let has_bytes = row.prefix().has(&name.piece)
+                        && (row.is_growing() || name.piece.start < row.block.length);
+                    // The copy of a suspect block's pieces is named after their former line.
+                    let is_copy = row.is_suspect() && eras.all.last().unwrap().name == name.era;
                     Name::marked(&eras, &row).contains(name)
-                        || ((row.prefix().has(&name.piece) || row.is_suspect()) && may_be_marked)
+                        || ((has_bytes || is_copy) && may_be_marked)
                 });
             require(is_used, || format!("garbage is left: {name:?}"))?;
         }

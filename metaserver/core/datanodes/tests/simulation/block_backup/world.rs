@@ -73,8 +73,8 @@ pub struct World {
     pub backups: Vec<Backup>,
     /// The requests of searches for garbage that are under way, with their sites.
     pub requests: Vec<(usize, Request)>,
-    /// The blocks of which a fault has destroyed an object.
-    pub unlucky: BTreeSet<u64>,
+    /// The objects that a fault has destroyed.
+    pub destroyed: BTreeSet<Name>,
     /// The objects that were ever destroyed or deleted.
     pub removed: BTreeSet<Name>,
 }
@@ -141,7 +141,12 @@ impl World {
         let name = names[turn];
         self.store.objects.remove(&name);
         self.removed.insert(name);
-        self.unlucky.insert(id);
+        self.destroyed.insert(name);
+    }
+
+    /// Whether a fault has destroyed an object of a block.
+    pub fn is_unlucky(&self, id: u64) -> bool {
+        self.destroyed.iter().any(|name| name.piece.block == id)
     }
 
     pub fn run(&mut self, seconds: u32) {
