@@ -85,7 +85,7 @@ form!(FileBlock {
     5 => line since PIECES,
     6 => lost_from since LOSSES,
 });
-form!(Era { 1 => place, 2 => former since ADOPTION });
+form!(Era { 1 => place, 2 => former since ADOPTION, 3 => ends_lines since PIECES });
 form!(FormerHome { 1 => home });
 form!(HdfsKey);
 form!(Home { 1 => place });

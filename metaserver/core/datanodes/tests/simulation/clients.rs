@@ -14,7 +14,7 @@ pub fn path(id: u64) -> String {
     format!("/{id}")
 }
 
-fn holder() -> String {
+pub fn holder() -> String {
     "client".into()
 }
 
@@ -102,7 +102,8 @@ impl Cluster {
         }
     }
 
-    fn finish(&mut self, id: u64, datanodes: &[usize], crashes: bool) {
+    /// Sends 100 bytes of an open block, and closes its file unless the writer `crashes`.
+    pub fn finish(&mut self, id: u64, datanodes: &[usize], crashes: bool) {
         let stored = self.stored(id).unwrap();
         let block = Block { length: stored.block.block.length + 100, ..stored.block.block };
         let state = if crashes { ReplicaState::BeingWritten } else { ReplicaState::Finalized };

@@ -25,8 +25,18 @@ pub fn restore(cluster: &mut Cluster, source: &MemoryRows) {
 
 /// Likewise, with the settings that `configure` applies.
 pub fn restore_with(cluster: &mut Cluster, source: &MemoryRows, configure: impl Fn(&mut Cluster)) {
+    restore_at(Format::NEWEST, cluster, source, configure);
+}
+
+/// Likewise, on servers that run this format version.
+pub fn restore_at(
+    format: Format,
+    cluster: &mut Cluster,
+    source: &MemoryRows,
+    configure: impl Fn(&mut Cluster),
+) {
     cluster.reset(MemoryRows::default());
-    cluster.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
+    cluster.apply(Op::RaiseFormat(format)).unwrap();
     configure(cluster);
     let rows = source.rows.iter().filter(|(key, _)| is_backed_up(key));
     let actions = [

@@ -60,7 +60,12 @@ impl Lookup {
     pub fn guesses(&self, eras: &Eras) -> Vec<PieceList> {
         let marked = self.marked.clone().filter(|list| list.valid >= self.limit);
         let mut all = Vec::from_iter(marked.map(|list| PieceList { damaged_from: None, ..list }));
+        let is_appended = (self.marked.as_ref())
+            .is_some_and(|list| list.valid < self.limit && self.wanted.has(&list.last()));
         for era in self.eras(eras) {
+            if is_appended && eras.may_have_forked(era) {
+                continue;
+            }
             let exact = PieceList::of(era, self.wanted.piece(0));
             let is_possible = exact.valid == self.limit && eras.may_have(era, self.wanted.line);
             if is_possible && !all.contains(&exact) {
@@ -71,13 +76,8 @@ impl Lookup {
     }
 
     /// The eras to list if no guess is right.
-    ///
-    /// None is older than a whole mark. Before format 6, a restored cluster and its original could
-    /// both append under one stamp, so a longer object in an earlier era may have other bytes.
     pub fn listed_eras(&self, eras: &Eras) -> Vec<u32> {
-        let whole = self.marked.as_ref().filter(|list| list.valid >= self.limit);
-        let first = whole.map_or(0, |list| list.era);
-        self.eras(eras).into_iter().filter(|era| self.may_list && *era >= first).collect()
+        if self.may_list { self.eras(eras) } else { Vec::new() }
     }
 
     /// The ids of the blocks whose objects [`Self::assemble`] must get.
@@ -118,7 +118,9 @@ impl Lookup {
             let own = listed.iter().filter(|own| line.has(own) && eras.may_have(era, own.line));
             usable.extend(own.map(|piece| (*piece, piece.end.min(line.length).min(self.limit))));
         }
-        if !self.is_suspect {
+        if eras.may_have_forked(era) {
+            usable.clear();
+        } else if !self.is_suspect {
             usable.retain(|(_, end)| *end > replaced);
         } else if usable.iter().any(|(piece, _)| piece.start == 0) {
             return usable;
@@ -148,6 +150,12 @@ impl Eras {
     /// Whether the objects of a line in an era are of this namespace's history.
     fn may_have(&self, era: u32, line: u64) -> bool {
         self.get(era).is_some_and(|era| era.last_stamp.is_none_or(|last| line <= last))
+    }
+
+    /// Whether this namespace and the owner of an era may both have appended to one line. Before
+    /// format 6, a client could do that after a restore, by appending without a new stamp.
+    fn may_have_forked(&self, era: u32) -> bool {
+        self.get(era).is_some_and(|era| era.last_stamp.is_some() && !era.ends_lines)
     }
 
     /// Whether the namespace needs a piece in the era with this name, now or later. `block` is the

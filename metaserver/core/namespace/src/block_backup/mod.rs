@@ -41,6 +41,9 @@ pub struct Era {
     /// What `place` and `backup` were before each [`Adoption`], the newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty", with = "in_text_only")]
     pub former: Vec<FormerHome>,
+    /// It was closed at format 6 or later, so each later append has begun another line.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", with = "in_text_only")]
+    pub ends_lines: bool,
 }
 
 /// Says how much of a block the store has. [`crate::blocks::FileBlock::pieces`] lists the objects.

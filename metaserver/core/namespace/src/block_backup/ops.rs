@@ -1,7 +1,7 @@
 //! Records eras and marks of the block backup, and closes files for a drain.
 
 use crate::block_backup::{Adoption, BlockBackupOp, Era, Eras};
-use crate::features::BLOCK_BACKUP;
+use crate::features::{BLOCK_BACKUP, PIECES};
 use crate::keys::{self, ERAS_KEY};
 use crate::ops::fail;
 use crate::path::resolve::Tree;
@@ -99,6 +99,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let before: Vec<Era> = self.row(ERAS_KEY)?.unwrap_or_default();
         let mut all = before.clone();
         edit(&mut all, self.find_block_pool()?.map_or(0, |pool| pool.last_generation_stamp));
+        for era in &mut all {
+            let was_open =
+                before.iter().any(|old| old.name == era.name && old.last_stamp.is_none());
+            era.ends_lines |= was_open && self.state.format.has(PIECES);
+            era.ends_lines &= era.last_stamp.is_some();
+        }
         if all == before {
             return Ok(());
         }

@@ -5,15 +5,16 @@ use metafs_datanodes::ReplicaState;
 use metafs_namespace::block_backup::{BlockBackupOp, Coverage, Prefix};
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::command::{BlockOp, RestoreAction, RestoreStep};
+use metafs_namespace::settings::BackupMode;
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Format, Mutation, Op, View};
 
 use super::marks::with_block;
 use super::store::Store;
 use super::{enable, status, wipe};
-use crate::clients::path;
+use crate::clients::{holder, path};
 use crate::cluster::{Cluster, DEAD_AFTER};
-use crate::restores::restore;
+use crate::restores::{restore, restore_at, set_mode};
 
 fn row(cluster: &Cluster, id: u64) -> FileBlock {
     cluster.stored(id).unwrap().block
@@ -210,6 +211,38 @@ fn an_append_after_a_reset_or_a_restore_never_gets_the_pieces_of_a_forgotten_one
         store.run(&mut cluster, 30);
         cluster.append(id, false);
         assert_eq!((row(&cluster, id).block.length, saved(&cluster, &store, id).len()), (200, 100));
+    }
+}
+
+#[test]
+fn an_append_without_a_new_stamp_never_gets_the_bytes_that_the_original_has_appended() {
+    let append = |cluster: &mut Cluster, id| {
+        cluster
+            .mutate(Mutation::Append { path: path(id), holder: holder(), create: None })
+            .unwrap();
+        cluster.finish(id, &[0], false);
+    };
+    for format in [Format::V5, Format::NEWEST] {
+        let (mut cluster, mut store) = (Cluster::with_format(1, Format::V5), Store::default());
+        let id = cluster.write(1, &[0], false);
+        enable(&mut cluster);
+        store.run(&mut cluster, 5);
+        let rows = cluster.rows.clone();
+        // One object gets the length that the restored block will have, and one is longer.
+        for _ in 0..2 {
+            append(&mut cluster, id);
+            store.run(&mut cluster, 5);
+        }
+        assert_eq!(store.objects.len(), 3);
+        wipe(&mut cluster);
+        restore_at(format, &mut cluster, &rows, |new| set_mode(new, BackupMode::Recovery));
+        enable(&mut cluster);
+        store.run(&mut cluster, 30);
+        append(&mut cluster, id);
+        cluster.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
+        assert_eq!(saved(&cluster, &store, id), cluster.written[&id].slice(..100));
+        store.run(&mut cluster, 10);
+        assert_eq!(saved(&cluster, &store, id), cluster.written[&id]);
     }
 }
 
