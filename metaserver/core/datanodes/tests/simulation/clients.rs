@@ -65,17 +65,24 @@ impl Cluster {
 
     /// Appends 100 bytes, if that is possible now.
     pub fn append(&mut self, id: u64, crashes: bool) {
+        if let Some(datanodes) = self.reopen(path(id), id) {
+            self.finish(id, &datanodes, crashes);
+        }
+    }
+
+    /// Opens the file of a block for an append, and returns its pipeline.
+    pub fn reopen(&mut self, path: String, id: u64) -> Option<Vec<usize>> {
         let previous = self.stored(id).unwrap().block.block;
         let mut datanodes: Vec<_> =
             self.known().locations(&previous, self.now).iter().map(number).collect();
         datanodes.retain(|number| self.datanodes[*number].serves(previous));
-        let append = Mutation::Append { path: path(id), holder: holder(), create: None };
+        let append = Mutation::Append { path, holder: holder(), create: None };
         if datanodes.is_empty() || !self.is_cleared() || self.mutate(append).is_err() {
-            return;
+            return None;
         }
         datanodes.sort_unstable();
         self.update_pipeline(id, &datanodes);
-        self.finish(id, &datanodes, crashes);
+        Some(datanodes)
     }
 
     /// Gives an open block a new stamp and these DataNodes.

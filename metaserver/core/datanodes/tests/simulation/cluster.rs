@@ -54,6 +54,8 @@ pub struct Cluster {
     pub commands: usize,
     /// Whether full reports still list the replicas that DataNodes were ordered to delete.
     pub has_slow_disks: bool,
+    /// Whether a DataNode may be so slow that a truncation is ordered again before it has copied.
+    pub has_late_copies: bool,
     /// A server that no DataNode reaches.
     pub absent: Option<usize>,
 }
@@ -83,6 +85,7 @@ impl Cluster {
             deleted: None,
             commands: 0,
             has_slow_disks: false,
+            has_late_copies: false,
             absent: None,
         };
         let pool = BlockPool {

@@ -242,8 +242,13 @@ impl Cluster {
         let length = if truncates { result.length } else { shortest };
         let recovered = Block { generation_stamp: stamp, length, ..result };
         for (number, _) in found {
+            let is_repeated =
+                copy.is_some() && self.datanodes[number].disk.contains_key(&result.id);
+            if is_repeated && self.has_late_copies {
+                return;
+            }
             assert!(
-                copy.is_none() || !self.datanodes[number].disk.contains_key(&result.id),
+                !is_repeated,
                 "DataNode {number} copies {result} twice, and would lose it with its next restart"
             );
             let contents = &mut self.datanodes[number].contents;

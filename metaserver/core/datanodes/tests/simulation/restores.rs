@@ -49,6 +49,18 @@ pub fn restore_at(
     }
 }
 
+/// Makes the restore of `source` one to a complete time.
+pub fn end_at_flushed(cluster: &mut Cluster, source: &MemoryRows) {
+    let actions = [
+        RestoreAction::Begin { afresh: false },
+        RestoreAction::EndAtFlushed,
+        RestoreAction::Complete(View::new(source).unwrap().backup_totals(0).unwrap()),
+    ];
+    for (number, action) in (3..).zip(actions) {
+        cluster.apply(Op::Restore(RestoreStep { number, cursor: Bytes::new(), action })).unwrap();
+    }
+}
+
 #[test]
 fn the_losses_are_counted_and_no_replica_changes_until_the_cluster_is_opened() {
     let mut cluster = Cluster::new(2);

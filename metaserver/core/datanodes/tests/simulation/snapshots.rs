@@ -13,7 +13,11 @@ use crate::cluster::{Cluster, DEAD_AFTER};
 
 impl Cluster {
     pub fn take_snapshot(&mut self) {
-        let (path, name) = (String::from("/"), "s".into());
+        self.take_named_snapshot("s".into());
+    }
+
+    pub fn take_named_snapshot(&mut self, name: String) {
+        let path = String::from("/");
         self.mutate(Mutation::Snapshot(SnapshotOp::Allow { path: path.clone() })).unwrap();
         self.mutate(Mutation::Snapshot(SnapshotOp::Create { path, name, schedule: None })).unwrap();
     }

@@ -59,6 +59,8 @@ impl Lookup {
     /// The objects that have all bytes if they exist, and whose names are known without a listing.
     pub fn guesses(&self, eras: &Eras) -> Vec<PieceList> {
         let marked = self.marked.clone().filter(|list| list.valid >= self.limit);
+        // The copy of a suspect block is named after its former line.
+        let copy = marked.as_ref().map(|list| self.copy_of(list));
         let mut all = Vec::from_iter(marked.map(|list| PieceList { damaged_from: None, ..list }));
         let is_appended = (self.marked.as_ref())
             .is_some_and(|list| list.valid < self.limit && self.wanted.has(&list.last()));
@@ -66,10 +68,12 @@ impl Lookup {
             if is_appended && eras.may_have_forked(era) {
                 continue;
             }
-            let exact = PieceList::of(era, self.wanted.piece(0));
-            let is_possible = exact.valid == self.limit && eras.may_have(era, self.wanted.line);
-            if is_possible && !all.contains(&exact) {
-                all.push(exact);
+            for piece in [self.wanted.piece(0)].into_iter().chain(copy) {
+                let exact = PieceList::of(era, piece);
+                let is_possible = exact.valid == self.limit && eras.may_have(era, piece.line);
+                if is_possible && !all.contains(&exact) {
+                    all.push(exact);
+                }
             }
         }
         all

@@ -3,7 +3,7 @@
 use std::mem::take;
 
 use bytes::Bytes;
-use metafs_backup::Horizon;
+use metafs_backup::{Horizon, ObjectPin};
 use metafs_block_store::garbage::List;
 use metafs_namespace::block_backup::Piece;
 
@@ -21,6 +21,7 @@ pub enum Request {
 pub struct Listing {
     term: u64,
     horizon: Horizon,
+    pins: Vec<ObjectPin>,
     era: u64,
     former: List,
     objects: Vec<Piece>,
@@ -39,8 +40,17 @@ impl World {
                 true => stored.map(|name| name.piece).collect(),
                 false => former.entries().map(|(object, _)| object).collect(),
             };
-            self.requests
-                .push((at, Request::Sort(Listing { term, horizon, era, former, objects })));
+            self.requests.push((
+                at,
+                Request::Sort(Listing {
+                    term,
+                    horizon,
+                    pins: site.pins.clone(),
+                    era,
+                    former,
+                    objects,
+                }),
+            ));
         }
     }
 
@@ -57,14 +67,14 @@ impl World {
         }
     }
 
-    fn sort(&mut self, at: usize, Listing { term, horizon, era, former, objects }: Listing) {
+    fn sort(&mut self, at: usize, Listing { term, horizon, pins, era, former, objects }: Listing) {
         let (cluster, mut next) = (&self.sites[at].cluster, List::default());
         // This stands for the ReadIndex.
         if cluster.term != term || self.sites[at].role != Role::Owner {
             return;
         }
         let unneeded = cluster.view().unneeded_objects(era, objects).unwrap();
-        for piece in next.sort_in(&former, unneeded, cluster.index, horizon, &[]) {
+        for piece in next.sort_in(&former, unneeded, cluster.index, horizon, &pins) {
             self.requests.push((at, Request::Delete(Name { era, piece })));
         }
         self.requests.push((at, Request::SaveList(era, next.encode(horizon))));

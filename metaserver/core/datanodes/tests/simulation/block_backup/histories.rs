@@ -21,6 +21,11 @@ fn no_stored_byte_is_lost_or_wrong_and_no_garbage_is_left() {
     for_seeds(60, history);
 }
 
+#[test]
+fn a_restore_to_the_complete_time_has_every_byte_that_was_flushed_before_it() {
+    for_seeds(30, history_with_writers);
+}
+
 fn history(rng: &mut StdRng) {
     let mut world = World::new([(); 2].map(|()| *[0, 10_000, 30_000].choose(rng).unwrap()));
     world.luck = Luck(Some(StdRng::from_rng(rng)));
@@ -28,16 +33,8 @@ fn history(rng: &mut StdRng) {
     let mut appends = Vec::new();
     for _ in 0..400 {
         for at in world.living() {
-            let (site, server) = (&mut world.sites[at], rng.random_range(0..SERVERS));
-            let datanode = rng.random_range(0..DATANODES);
-            match rng.random_range(0..100) {
-                0 => site.cluster.elect(server),
-                1..3 => site.verify(&world.store),
-                _ if !site.is_writable() || !site.cluster.is_cleared() => {}
-                3..13 => site.is_slow[datanode] = rng.random_bool(0.15),
-                13..33 => fault(&mut site.cluster, datanode, server, rng),
-                33..73 => appends.extend(client(site, rng).map(|id| (at, id))),
-                _ => {}
+            if shake(&mut world, at, rng) {
+                appends.extend(client(&mut world.sites[at], rng).map(|id| (at, id)));
             }
         }
         appends.retain(|&(at, id)| {
@@ -56,13 +53,63 @@ fn history(rng: &mut StdRng) {
     world.settle();
 }
 
+fn history_with_writers(rng: &mut StdRng) {
+    let mut world = World::new([(); 2].map(|()| *[0, 0, 30_000].choose(rng).unwrap()));
+    (world.luck, world.has_writers) = (Luck(Some(StdRng::from_rng(rng))), true);
+    for _ in 0..300 {
+        for at in world.living() {
+            if !shake(&mut world, at, rng) {
+                continue;
+            }
+            let (may_remove, site) = (world.sites[at].may_remove(), &mut world.sites[at]);
+            (0..3).for_each(|_| site.act(may_remove, rng));
+            if may_remove && rng.random_bool(0.1) {
+                site.accept_losses(&world.store);
+            }
+        }
+        disturb(&mut world, rng);
+        administer(&mut world, rng);
+        world.step();
+    }
+    for site in world.sites.iter_mut().filter(|site| site.is_writable()) {
+        site.end_rounds();
+        site.close_files(rng);
+        site.keep_snapshots(0);
+        site.accept_losses(&world.store);
+        // Only a full report shows the replicas that pipeline recoveries have left behind.
+        site.cluster.datanodes.iter_mut().for_each(|datanode| datanode.kill());
+    }
+    world.backups.iter_mut().for_each(|backup| backup.points.clear());
+    world.settle();
+    if let Some(at) = world.sites.iter().position(|site| world.owns(site)) {
+        world.sites[at].accept_losses(&world.store);
+        world.check_advance_and_loss(at, rng);
+    }
+}
+
+/// Lets something happen to a cluster. Returns true if it is the turn of its clients instead.
+fn shake(world: &mut World, at: usize, rng: &mut StdRng) -> bool {
+    let (site, server) = (&mut world.sites[at], rng.random_range(0..SERVERS));
+    let datanode = rng.random_range(0..DATANODES);
+    match rng.random_range(0..100) {
+        0 => site.cluster.elect(server),
+        1..3 => site.verify(&world.store),
+        _ if !site.is_writable() || !site.cluster.is_cleared() => {}
+        3..13 => site.is_slow[datanode] = rng.random_bool(0.15),
+        13..33 => fault(&mut site.cluster, datanode, server, rng),
+        33..73 => return true,
+        _ => {}
+    }
+    false
+}
+
 /// Returns the block to which the client wants to append.
 fn client(site: &mut Site, rng: &mut StdRng) -> Option<u64> {
     let ids = site.cluster.view().block_ids(0, usize::MAX).unwrap();
     let (replication, tier) = (rng.random_range(1..=3), *StoragePolicy::ALL.choose(rng).unwrap());
     match (rng.random_range(0..20), ids.choose(rng).copied()) {
         (0..3, id @ Some(_)) => return id,
-        (3..5, Some(id)) => site.truncate(id),
+        (3..5, Some(id)) => _ = site.truncate(path(id), id),
         (5..11, Some(id)) => site.set_policy(path(id), tier),
         (11, _) => site.set_policy("/".into(), tier),
         (12, Some(id)) => site.cluster.set_replication(id, replication),
@@ -103,7 +150,10 @@ fn administer(world: &mut World, rng: &mut StdRng) {
         (0..3, _) if living.len() < MAX_LIVING => {
             let backup = if rng.random_bool(0.25) { world.copy(backup) } else { backup };
             let state = world.backups[backup].states.choose(rng).unwrap().clone();
-            let drill = world.restore(backup, &state, rng.random_range(0..=2 * state.at.index));
+            let drill = match world.shown(backup).filter(|_| rng.random_bool(0.5)) {
+                Some(sentence) => world.restore_complete(backup, &sentence.state),
+                None => world.restore(backup, &state, rng.random_range(0..=2 * state.at.index)),
+            };
             if rng.random_bool(0.4) {
                 world.take_over(drill);
             }

@@ -1,6 +1,7 @@
 //! What must hold in a world at all times, and what must hold once its faults have ended.
 
 use bytes::Bytes;
+use metafs_namespace::block_backup::Lookup;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::settings::Service;
 use metafs_namespace::storage_policy::StoragePolicy;
@@ -34,7 +35,15 @@ impl World {
                 assert!(cluster.written[&block.id].starts_with(&bytes), "wrong bytes: {row:?}");
             }
             let valid = mark.map_or(0, |mark| mark.valid);
-            assert!(marked.insert(block.id, valid) <= Some(valid), "a mark has shrunk: {row:?}");
+            if valid > block.length {
+                assert!(row.is_open(), "a mark is longer than its block: {row:?}");
+                self.marked_ahead.insert(block.id);
+            }
+            // A recovery drops flushed bytes that neither the replicas nor the store still have.
+            let may_shrink = self.marked_ahead.contains(&block.id)
+                && self.removed.iter().any(|name| name.piece.block == block.id);
+            let before = marked.insert(block.id, valid);
+            assert!(before <= Some(valid) || may_shrink, "a mark has shrunk: {row:?}");
             let is_explained =
                 |name: &Name| self.store.objects.contains_key(name) || self.removed.contains(name);
             assert!(Name::marked(&eras, &row).iter().all(is_explained), "a mark is wrong: {row:?}");
@@ -63,7 +72,8 @@ impl World {
             // A fault may have destroyed the other copy after the leader had seen it.
             let is_excused = cluster.promised[&id].1 > 0
                 || (self.is_unlucky(id) && self.store.checked.contains(&id));
-            if !was_last || is_excused || !self.owns(site) {
+            // The source of an unfinished copy still has its bytes.
+            if !was_last || is_excused || row.copy_of().is_some() || !self.owns(site) {
                 continue;
             }
             let content = &cluster.written[&id][..row.block.length as usize];
@@ -142,6 +152,10 @@ impl World {
     /// A block that has lost its object and its replicas stops all evictions until it is deleted.
     fn delete_damaged_files(&mut self) {
         for site in self.sites.iter_mut().filter(|site| site.is_writable()) {
+            if self.has_writers {
+                site.accept_losses(&self.store);
+                continue;
+            }
             for row in blocks(&site.cluster) {
                 let FileBlock { block, mark, .. } = row;
                 if mark.is_some_and(|mark| mark.is_damaged)
@@ -163,9 +177,15 @@ impl World {
             if !site.is_writable() {
                 let is_right = !row.is_finished() || cluster.known().is_in_store(&row) == is_stored;
                 // A verification covers only marks, so a drill misses the removal of other objects.
+                let ids = Lookup::of(&row, false).blocks();
+                let is_of_source =
+                    |name: &Name| name.piece.block != block.id && ids.contains(&name.piece.block);
                 let is_unnoticed = !is_stored
                     && row.backed_up().is_none()
-                    && self.removed.iter().any(|name| row.prefix().has(&name.piece));
+                    && self
+                        .removed
+                        .iter()
+                        .any(|name| row.prefix().has(&name.piece) || is_of_source(name));
                 require(is_right || is_unnoticed, || format!("a drill is wrong about {row:?}"))?;
                 continue;
             }

@@ -2,6 +2,7 @@
 //!
 //! `counts`, `marks` and `pieces` test one cluster. `histories` and `races` test a `world` of
 //! clusters and backups, with tiering and the deletion of `garbage`, against its `invariants`.
+//! With `writers` and `rounds`, they also check the `sentence` about the complete time.
 //! `e2e/soak block-rules` shows that the tests fail without each rule of the design.
 
 mod adoption;
@@ -14,10 +15,13 @@ mod marks;
 mod pieces;
 mod points;
 mod races;
+mod rounds;
+mod sentence;
 mod site;
 mod store;
 mod unreadable;
 mod world;
+mod writers;
 
 use metafs_datanodes::{BackupFacts, Datanodes, Lane};
 use metafs_namespace::blocks::FileBlock;

@@ -2,19 +2,19 @@
 
 use bytes::Bytes;
 use metafs_datanodes::ReplicaState;
-use metafs_namespace::block_backup::{BlockBackupOp, Coverage, Prefix};
+use metafs_namespace::block_backup::{BlockBackupOp, Coverage, Lookup, Prefix};
 use metafs_namespace::blocks::{Block, FileBlock};
-use metafs_namespace::command::{BlockOp, RestoreAction, RestoreStep};
+use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::storage_policy::StoragePolicy;
-use metafs_namespace::{Format, Mutation, Op, View};
+use metafs_namespace::{Format, Mutation, Op};
 
 use super::marks::with_block;
-use super::store::Store;
+use super::store::{Name, Store};
 use super::{enable, status, wipe};
 use crate::clients::{holder, path};
 use crate::cluster::{Cluster, DEAD_AFTER};
-use crate::restores::{restore, restore_at, set_mode};
+use crate::restores::{end_at_flushed, restore, restore_at, set_mode};
 
 fn row(cluster: &Cluster, id: u64) -> FileBlock {
     cluster.stored(id).unwrap().block
@@ -134,15 +134,8 @@ fn a_restored_open_block_has_all_stored_bytes_or_exactly_those_of_a_complete_tim
             wipe(&mut cluster);
         }
         restore(&mut cluster, &rows);
-        let actions = [
-            RestoreAction::Begin { afresh: false },
-            RestoreAction::EndAtFlushed,
-            RestoreAction::Complete(View::new(&rows).unwrap().backup_totals(0).unwrap()),
-        ];
-        for (number, action) in (3..).zip(actions).filter(|_| is_complete) {
-            cluster
-                .apply(Op::Restore(RestoreStep { number, cursor: Bytes::new(), action }))
-                .unwrap();
+        if is_complete {
+            end_at_flushed(&mut cluster, &rows);
         }
         store.run(&mut cluster, 20);
         assert_eq!(cluster.known().stored_length(&row(&cluster, id)), length);
@@ -244,6 +237,22 @@ fn an_append_without_a_new_stamp_never_gets_the_bytes_that_the_original_has_appe
         store.run(&mut cluster, 10);
         assert_eq!(saved(&cluster, &store, id), cluster.written[&id]);
     }
+}
+
+#[test]
+fn a_state_from_before_the_copy_of_a_suspect_block_finds_that_copy() {
+    let (mut cluster, mut store, id) = with_block();
+    let rows = cluster.rows.clone();
+    restore(&mut cluster, &rows);
+    enable(&mut cluster);
+    store.run(&mut cluster, 30);
+    truncate(&mut cluster, id, 50);
+    let (before, eras) = (row(&cluster, id), cluster.view().eras().unwrap());
+    assert!(before.is_suspect());
+    let lookup = Lookup::of(&before, false);
+    let (list, bytes) = store.find(&eras, &lookup).unwrap();
+    store.objects = [(Name::of(&eras, 1, lookup.copy_of(&list)), bytes)].into();
+    assert!(store.has(&eras, &before, false));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 use std::time::Duration;
 
-use metafs_backup::BlockObjects;
+use metafs_backup::{BlockObjects, ObjectPin};
 use metafs_datanodes::{BackupFacts, BlockSet};
 use metafs_namespace::block_backup::{BlockBackupOp, Eras};
 use metafs_namespace::command::BlockOp;
@@ -15,10 +15,11 @@ use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{MemoryRows, Mutation, Op, Settings};
 use metafs_types::block_jobs::{Job, JobResult, Task};
 
+use super::rounds::Rounds;
 use super::store::{Name, Stage, Store};
 use super::world::Luck;
+use super::writers::Promises;
 use super::{blocks, take_jobs};
-use crate::clients::path;
 use crate::cluster::{Cluster, SERVERS};
 use crate::faults::DATANODES;
 
@@ -61,6 +62,10 @@ pub struct Site {
     pub marked: BTreeMap<u64, u64>,
     /// The objects for which it has deleted a last replica.
     pub relied_on: BTreeSet<Name>,
+    pub promises: Promises,
+    pub rounds: Rounds,
+    /// The pins that its last heartbeat has written.
+    pub pins: Vec<ObjectPin>,
 }
 
 /// The backups differ only in their endpoints, and share the store of the blocks.
@@ -83,7 +88,7 @@ pub fn configure(cluster: &mut Cluster, backup: usize, mode: BackupMode, tiering
 impl Site {
     pub fn new(backup: usize, role: Role) -> Self {
         let mut cluster = Cluster::new(DATANODES);
-        cluster.deleted = Some(Vec::new());
+        (cluster.deleted, cluster.has_late_copies) = (Some(Vec::new()), true);
         Self {
             cluster,
             role,
@@ -96,6 +101,9 @@ impl Site {
             is_slow: Default::default(),
             marked: BTreeMap::new(),
             relied_on: BTreeSet::new(),
+            promises: Promises::default(),
+            rounds: Rounds::default(),
+            pins: Vec::new(),
         }
     }
 
@@ -197,14 +205,15 @@ impl Site {
         is_ready
     }
 
-    /// Cuts a file in half, if that is possible now.
-    pub fn truncate(&mut self, id: u64) {
+    /// Cuts the file of a block in half. Returns false if that is not possible now.
+    pub fn truncate(&mut self, path: String, id: u64) -> bool {
         let row = self.cluster.stored(id).unwrap().block;
         let length = row.block.length / 2;
-        if (row.backed_up().is_some() || self.hold(id))
-            && self.cluster.mutate(Mutation::Truncate { path: path(id), length }).is_ok()
-        {
+        let is_cut = (row.backed_up().is_some() || self.hold(id))
+            && self.cluster.mutate(Mutation::Truncate { path, length }).is_ok();
+        if is_cut {
             self.marked.entry(id).and_modify(|marked| *marked = length.min(*marked));
         }
+        is_cut
     }
 }

@@ -13,8 +13,10 @@ use rand::Rng;
 use rand::rngs::StdRng;
 
 use super::garbage::Request;
+use super::sentence::{Oracle, Sentence};
 use super::site::{Role, Site, configure};
 use super::store::{Name, Store};
+use super::writers::Promises;
 use crate::restores::restore_with;
 
 /// Decides what is late or lost. Without random numbers, nothing is.
@@ -44,6 +46,7 @@ pub struct State {
     pub at: Moment,
     pub rows: MemoryRows,
     pub written: BTreeMap<u64, Bytes>,
+    pub promises: Promises,
     /// See [`Site::trusts_from`].
     pub trusts_from: u64,
 }
@@ -59,6 +62,8 @@ pub struct Backup {
     replaced_until_ms: i64,
     /// The eras that its owners have opened.
     pub eras: BTreeSet<u64>,
+    /// Its complete times since the last withdrawal, the oldest first.
+    pub points: Vec<Sentence>,
 }
 
 #[derive(Default)]
@@ -77,6 +82,11 @@ pub struct World {
     pub destroyed: BTreeSet<Name>,
     /// The objects that were ever destroyed or deleted.
     pub removed: BTreeSet<Name>,
+    /// The open blocks whose marks have had more bytes than their writers had recorded.
+    pub marked_ahead: BTreeSet<u64>,
+    /// Whether its clients are those of [`super::writers`].
+    pub has_writers: bool,
+    pub oracle: Oracle,
 }
 
 impl World {
@@ -107,7 +117,7 @@ impl World {
         });
         cluster.written = state.written.clone();
         cluster.promised = state.written.keys().map(|id| (*id, (0, 0))).collect();
-        site.trusts_from = state.trusts_from;
+        (site.trusts_from, site.promises) = (state.trusts_from, state.promises.inherited());
         self.sites.push(site);
         self.sites.len() - 1
     }
@@ -185,20 +195,23 @@ impl World {
         }
     }
 
-    fn extend_journal(&mut self, at: usize) {
-        let Site { cluster, backup, chain, trusts_from, uploaded, .. } = &mut self.sites[at];
+    pub fn extend_journal(&mut self, at: usize) {
+        let Site { cluster, backup, chain, trusts_from, uploaded, promises, .. } =
+            &mut self.sites[at];
         if std::mem::replace(uploaded, cluster.index) != cluster.index {
             self.backups[*backup].states.push(Rc::new(State {
                 chain: *chain,
                 at: Moment { index: cluster.index, time_ms: self.now_ms },
                 rows: cluster.rows.clone(),
                 written: cluster.written.clone(),
+                promises: promises.clone(),
                 trusts_from: *trusts_from,
             }));
         }
     }
 
     fn write_heartbeat(&mut self, at: usize) {
+        self.sites[at].pins = self.pins(&self.sites[at]);
         let (site, now_ms) = (&mut self.sites[at], self.now_ms);
         let (eras, [history_ms, keep_ms]) = (site.eras(), self.retentions_ms);
         let Backup { objects, states, eras: opened, replaced_until_ms, .. } =

@@ -1,0 +1,186 @@
+//! A model of the leader's task for the complete time, and of the points in a backup's metadata.
+//!
+//! The product decides when a point is due, what is flushed, held and stored, and what a pin keeps.
+
+use std::time::{Duration, Instant};
+
+use metafs_backup::ObjectPin;
+use metafs_datanodes::ReplicaState;
+use metafs_datanodes::complete::{Outlook, PointEnd, PointState, Schedule, Turn};
+use metafs_frontend::replicas::flushed::Answers;
+use metafs_namespace::View;
+use metafs_namespace::block_backup::{BlockBackupOp, Prefix};
+use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::command::BlockOp;
+
+use super::sentence::Sentence;
+use super::site::Site;
+use super::world::{Luck, World};
+use crate::cluster::Cluster;
+
+pub const INTERVAL_MS: i64 = 10_000;
+/// So many of the latest points keep their objects.
+const PINNED: usize = 3;
+
+/// What the leader of a term remembers.
+#[derive(Default)]
+pub struct Rounds {
+    term: u64,
+    schedule: Schedule,
+    /// See [`metafs_datanodes::complete::PointReport::damages`].
+    damages: u64,
+    /// The point that is under way, and when it began.
+    current: Option<(Instant, Phase)>,
+}
+
+enum Phase {
+    /// These blocks were open at this time. Removals wait.
+    Measuring(i64, Vec<FileBlock>),
+    /// The journal has its state.
+    Pending(Sentence),
+}
+
+impl Cluster {
+    /// Asks the pipeline of an open block for its visible lengths. Some answers come too late.
+    fn measure(&self, row: &FileBlock, luck: &mut Luck) -> Option<Prefix> {
+        let mut answers = Answers::default();
+        for target in row.pipeline.iter().flatten() {
+            answers.asked += 1;
+            let found = self.datanodes.iter().find(|own| own.uuid == target.datanode);
+            let Some(datanode) = found.filter(|own| !own.is_down && luck.allows(0.9)) else {
+                continue;
+            };
+            match datanode.disk.get(&row.block.id) {
+                None => answers.without_replica += 1,
+                Some(own) if own.state == ReplicaState::WaitingForRecovery => {}
+                Some(own) if own.generation_stamp < row.block.generation_stamp => {}
+                Some(own) => answers.lengths.push(own.length),
+            }
+        }
+        answers.flushed(row).map(|length| Prefix { length, ..row.prefix() })
+    }
+
+    /// Records the lengths that DataNodes tell. Returns whether those suffice for a point.
+    fn record_flushed(&mut self, open: &[FileBlock], luck: &mut Luck) -> bool {
+        let lengths = Vec::from_iter(open.iter().map(|row| self.measure(row, luck)));
+        let known = lengths.iter().flatten().copied().collect();
+        self.manage(BlockOp::Backup(BlockBackupOp::RecordFlushed(known)));
+        let view = self.view();
+        open.iter()
+            .zip(lengths)
+            .all(|(row, own)| view.unrecorded(row.block.id, own).unwrap().is_none())
+    }
+}
+
+impl Site {
+    pub fn may_remove(&self) -> bool {
+        !matches!(self.rounds.current, Some((_, Phase::Measuring(..))))
+    }
+
+    /// Forgets the point that is under way, and releases what it holds.
+    pub fn end_rounds(&mut self) {
+        self.rounds = Rounds { term: self.cluster.term, ..Rounds::default() };
+        self.cluster.known().end_point();
+    }
+
+    fn give_up_point(&mut self) {
+        self.rounds.schedule.record_failure(self.cluster.now);
+        self.cluster.known().end_point();
+    }
+}
+
+impl World {
+    /// What the status says of a backup.
+    pub fn shown(&self, backup: usize) -> Option<Sentence> {
+        self.backups[backup].points.last().cloned()
+    }
+
+    /// The pins that a heartbeat of a cluster would write now.
+    pub fn pins(&self, site: &Site) -> Vec<ObjectPin> {
+        let mut points = Vec::from_iter(self.backups[site.backup].points.iter().rev().take(PINNED));
+        if let Some((_, Phase::Pending(pending))) = &site.rounds.current {
+            points.push(pending);
+        }
+        let pin = |Sentence { state, .. }: &Sentence| {
+            let pool = View::new(&state.rows).unwrap().block_pool().unwrap().unwrap();
+            let index = if state.chain == site.chain { state.at.index } else { 0 };
+            ObjectPin { index, stamp: pool.last_generation_stamp }
+        };
+        points.into_iter().map(pin).collect()
+    }
+
+    /// Runs a step of the leader's task.
+    pub fn advance_round(&mut self, at: usize) {
+        let (owns, site) = (self.owns(&self.sites[at]), &mut self.sites[at]);
+        if !owns || site.rounds.term != site.cluster.term {
+            site.end_rounds();
+        }
+        let Some(report) = site.cluster.known().point_report().filter(|_| owns) else { return };
+        let has_found =
+            std::mem::replace(&mut site.rounds.damages, report.damages) < report.damages;
+        let (is_damaged, points) =
+            (has_found || report.is_damaged, &mut self.backups[site.backup].points);
+        if is_damaged {
+            points.clear();
+        }
+        match (site.rounds.current.take(), report.state) {
+            (None, _) => {}
+            _ if is_damaged => site.give_up_point(),
+            (Some((began, Phase::Measuring(time_ms, open))), _) => {
+                if site.cluster.record_flushed(&open, &mut self.luck) {
+                    self.take_point(at, began, time_ms);
+                } else {
+                    site.give_up_point();
+                }
+            }
+            (Some((began, Phase::Pending(point))), PointState::Stored) if !self.store.is_down => {
+                site.cluster.known().end_point();
+                site.rounds.schedule.record_success(began, point.state.at.index);
+                points.push(point);
+            }
+            (pending, PointState::Waiting | PointState::Stored) => site.rounds.current = pending,
+            (_, PointState::Idle | PointState::GivenUp(_)) => site.give_up_point(),
+        }
+        self.take_turn(at, report.obstacle.is_none());
+    }
+
+    fn take_turn(&mut self, at: usize, is_unhindered: bool) {
+        let Site { cluster, rounds, .. } = &mut self.sites[at];
+        let (now, open) = (cluster.now, cluster.view().blocks_to_measure().unwrap());
+        let outlook = Outlook {
+            interval: Some(Duration::from_millis(INTERVAL_MS as u64)),
+            has_writers: cluster.view().may_have_writers().unwrap(),
+            may_begin: is_unhindered && rounds.current.is_none(),
+            index: cluster.index,
+        };
+        match rounds.schedule.next_turn(outlook, now) {
+            None => {}
+            Some(Turn::Flush) => {
+                rounds.schedule.record_flush(now);
+                cluster.record_flushed(&open, &mut self.luck);
+            }
+            Some(Turn::Measured(_)) => {
+                cluster.known().begin_point();
+                rounds.schedule.record_flush(now);
+                rounds.current = Some((now, Phase::Measuring(self.now_ms, open)));
+            }
+            Some(Turn::Plain) => {
+                cluster.known().begin_point();
+                self.take_point(at, now, self.now_ms);
+            }
+        }
+    }
+
+    /// Lets the journal end a batch, whose state stands for `time_ms`.
+    fn take_point(&mut self, at: usize, began: Instant, time_ms: i64) {
+        if self.stalls.journals {
+            return self.sites[at].give_up_point();
+        }
+        self.extend_journal(at);
+        let Site { cluster, rounds, backup, .. } = &mut self.sites[at];
+        let state = self.backups[*backup].states.last().unwrap().clone();
+        let last_block = cluster.view().block_pool().unwrap().unwrap().last_block;
+        cluster.known().fix_point(PointEnd { index: state.at.index, last_block });
+        rounds.current = Some((began, Phase::Pending(Sentence { time_ms, state })));
+    }
+}
