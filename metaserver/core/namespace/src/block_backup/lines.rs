@@ -202,7 +202,9 @@ impl FileBlock {
         let (had, is_open) = (before.extent(), self.is_open());
         let is_shorter = self.block.length < had;
         let flushed = if is_open && (self.has_targets() || is_shorter) { had } else { 0 };
-        let may_have_lost = before.recovery.is_some() || (is_shorter && !is_open);
+        // A writer commits its own stamp. Otherwise it may have flushed more than was measured.
+        let is_given_up = !self.block.is_same_version(&before.block);
+        let may_have_lost = before.recovery.is_some() || ((is_shorter || is_given_up) && !is_open);
         self.line.clone_from(&before.line);
         self.edit_line(|line| {
             (line.stamp, line.flushed) = (before.line_stamp(), flushed);

@@ -256,6 +256,24 @@ fn a_state_from_before_the_copy_of_a_suspect_block_finds_that_copy() {
 }
 
 #[test]
+fn an_append_after_a_lost_end_gives_no_bytes_to_a_state_that_still_has_that_end() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.begin(1, &[0]);
+    flush(&mut cluster, id);
+    store.run(&mut cluster, 5);
+    let open = row(&cluster, id);
+    cluster.send(Block { length: 200, ..open.block }, &[0], ReplicaState::BeingWritten);
+    wipe(&mut cluster);
+    cluster.manage(BlockOp::GiveUp(open.block));
+    store.run(&mut cluster, DEAD_AFTER + 20);
+    cluster.append(id, false);
+    store.run(&mut cluster, 5);
+    assert_eq!(saved(&cluster, &store, id).len(), 200);
+    let found = store.find(&cluster.view().eras().unwrap(), &Lookup::of(&open, false).up_to(200));
+    assert_eq!(found.unwrap().0.valid, 100);
+}
+
+#[test]
 fn a_replica_that_was_cut_back_extends_no_mark() {
     let (mut cluster, mut store, id) = with_block();
     cluster.append(id, false);
