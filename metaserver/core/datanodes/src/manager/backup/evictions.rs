@@ -99,6 +99,11 @@ impl Backup {
         {
             return None;
         }
+        // Inherited tiering loads nothing either, not even the one replica of a WARM block.
+        let stays_in_store = self.context.pauses_evictions
+            && block.line_stamp() <= state.inherited_stamp
+            && live_replicas(holders, 0) == 0;
+        let replicas = if stays_in_store { 0 } else { replicas };
         let (board, id) = (&state.leadership.as_ref()?.board, block.block.id);
         (!board.absent.contains(id) && !board.held.contains_key(&id)).then_some(replicas)
     }

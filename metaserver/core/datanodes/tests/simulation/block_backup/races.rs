@@ -112,6 +112,23 @@ fn paused_evictions_delete_no_replica_and_load_none_back() {
 }
 
 #[test]
+fn inherited_tiering_loads_no_warm_block_until_it_is_stated() {
+    let (mut world, id) = with_block();
+    world.sites[0].set_policy(path(id), StoragePolicy::Warm);
+    world.run(30);
+    let next = world.restore_latest();
+    world.take_over(next);
+    let stated = Settings::clone(&world.sites[next].cluster.view().settings().unwrap());
+    let mut paused = stated.clone();
+    paused.blocks_mut().unwrap().pause_evictions();
+    world.sites[next].cluster.apply(Op::SetSettings(Box::new(paused))).unwrap();
+    world.run(120);
+    assert_eq!(world.replicas(next, id), 0);
+    world.sites[next].cluster.apply(Op::SetSettings(Box::new(stated))).unwrap();
+    world.run_until(|world| world.replicas(next, id) == 1);
+}
+
+#[test]
 fn an_old_read_lets_no_replica_be_evicted() {
     let (mut world, id) = with_block();
     world.start_eviction(id);
