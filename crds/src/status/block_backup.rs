@@ -106,7 +106,7 @@ pub struct BlockBackupStatus {
     pub running_check: Option<String>,
 
     /// Approximate size in bytes of all that the stores hold for the cluster: the namespace, its
-    /// history, the objects of blocks with their garbage, and the objects in former stores.
+    /// history, the objects of blocks with their garbage, and what former stores still hold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stored_bytes: Option<i64>,
 

@@ -78,6 +78,9 @@ async fn a_move_needs_the_new_key_on_all_servers_and_keeps_the_history_across_a_
         ensure!(shown.contains("is verified") && shown.contains(&from), "{shown}");
         cluster.wait_for_backup(TIMEOUT).await?;
         cluster.metactl_fails(DELETE, "the history from before the move").await?;
+        let status = cluster.server(cluster.leader().await?).admin().status().await?;
+        let left = status.backup.and_then(|own| own.blocks?.backup_move?.namespace_bytes);
+        ensure!(left > Some(0), "the former backup counts as {left:?} bytes");
 
         let keys = dirs[0].display().to_string();
         cluster.metactl_ok(["backup", "verify", &from, "--credentials", &keys]).await?;

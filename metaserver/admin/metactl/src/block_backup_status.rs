@@ -127,7 +127,7 @@ fn figures(blocks: &BlockBackupStatus) -> String {
             ("namespace", blocks.namespace_bytes),
             ("its history", blocks.history_bytes),
             ("objects", blocks.object_bytes),
-            ("former stores", blocks.former_bytes),
+            ("former stores", blocks.bytes_in_former_stores()),
         ];
         let parts = parts.map(|(name, bytes)| format!("{name} {}", HumanBytes(bytes)));
         format!("{} ({})", HumanBytes(all), parts.join(", "))

@@ -87,6 +87,20 @@ pub fn kept_history<'a>(
     })
 }
 
+/// About how many bytes a backup occupies with its history, but without the objects of blocks.
+///
+/// # Errors
+/// If the metadata row is damaged.
+pub fn stored_bytes<'a>(
+    store: &'a dyn Store,
+    retrier: &'a Retrier,
+) -> BoxFuture<'a, Result<u64, DamagedRow>> {
+    Box::pin(async move {
+        let Some(meta) = find_meta(store, retrier).await? else { return Ok(0) };
+        Ok(crate::upload::size::of_idle_backup(store, &meta).await)
+    })
+}
+
 async fn find_meta(store: &dyn Store, retrier: &Retrier) -> Result<Option<Meta>, DamagedRow> {
     if table_exists(store, retrier).await { read_meta(store, retrier).await } else { Ok(None) }
 }

@@ -47,7 +47,7 @@ mod witness;
 pub use client::tablestore_client;
 pub use credentials::{CredentialFiles, read_credential};
 pub use frame::{DamagedRow, Position, Totals};
-pub use inspect::{Backup, Contents, inspect, kept_history, outline};
+pub use inspect::{Backup, Contents, inspect, kept_history, outline, stored_bytes};
 pub use manage::{ManageError, delete_replaced, reinstate};
 pub use meta::{
     Activity, BlockObjects, Clocks, Cluster, Gap, Horizon, ObjectPin, Owner, Point, Target,

@@ -11,6 +11,8 @@ pub struct MoveStatus {
     pub former: Vec<String>,
     /// The present location has all that the cluster needs now, and was verified.
     pub copied: bool,
+    /// The size of the backups of the namespace in the former locations; `None`: not counted yet.
+    pub namespace_bytes: Option<u64>,
     /// What the move or the deletion waits for.
     pub waits_for: Option<String>,
     /// Why that wait has made no progress for some time.

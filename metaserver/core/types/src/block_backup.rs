@@ -90,7 +90,7 @@ pub struct BlockBackupStatus {
     pub lost_history_blocks: u64,
     /// Restores to times before this one may lack them. It is only set if a history is kept.
     pub history_damaged_until_ms: Option<i64>,
-    /// About all bytes that the stores hold for the cluster: the next three and `former_bytes`.
+    /// About all bytes that the stores hold for the cluster: the next three, and the former stores.
     /// `None`: a part is not counted yet.
     pub stored_bytes: Option<u64>,
     /// The latest base backup with its journal, and one that is being written.
@@ -128,6 +128,12 @@ pub enum DrainState {
 }
 
 impl BlockBackupStatus {
+    /// The size of the objects and of the namespaces in the locations that the backup has left.
+    pub fn bytes_in_former_stores(&self) -> u64 {
+        self.former_bytes
+            + self.backup_move.as_ref().and_then(|own| own.namespace_bytes).unwrap_or(0)
+    }
+
     /// Whether objects that a restore needs are damaged, or may be.
     pub fn is_damaged(&self) -> bool {
         self.damaged_blocks > 0 || self.checking_damage || self.history_damaged_until_ms.is_some()

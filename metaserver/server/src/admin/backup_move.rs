@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Error, bail, ensure};
+use anyhow::{Context as _, Error, anyhow, bail, ensure};
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
@@ -26,6 +26,8 @@ use crate::state::ServerState;
 
 /// The time for requests whose failure does not prevent a move.
 const SHORT_TIMEOUT: Duration = Duration::from_secs(2);
+
+const NO_ANSWER: &str = "the new store does not answer";
 
 fn conflict(message: impl Into<String>) -> AdminError {
     AdminError::new(ErrorCode::Conflict, message)
@@ -77,6 +79,19 @@ pub(super) async fn prepare(
     let refuse = |error: Error| {
         conflict(format!("the backup was not moved, and nothing has changed: {error}"))
     };
+    let Ok(Ok(eras)) = node.view(|view| view.eras()) else {
+        return Err(AdminError::new(ErrorCode::Unavailable, "the store cannot be read"));
+    };
+    let (cluster, home) = (node.cluster_id().unwrap_or_default(), to.home());
+    if let Some(original) = eras.original_at(&cluster, &home).filter(|_| to.includes_blocks()) {
+        let place = home.place;
+        return Err(refuse(anyhow!(
+            "{place} belongs to {original}: choose another bucket or prefix"
+        )));
+    }
+    // Nothing is written or deleted in the backup of another cluster, not even a marker.
+    let is_free = timeout(CHECK_TIME, check_owner(&access, &to, &cluster)).await;
+    is_free.context(NO_ANSWER).flatten().map_err(refuse)?;
     if status.blocks.is_none_or(|own| own.tiering || own.only_in_store > 0) {
         check_source(&access, &from).await.map_err(refuse)?;
     }
@@ -142,9 +157,8 @@ async fn check_everywhere(
     let workers = server.block_backup().announced.lock().all(Instant::now());
     users.extend(workers.iter().map(|admin| (format!("the worker {admin}"), admin.to_string())));
     let steps = async {
-        let cluster = node.cluster_id().unwrap_or_default();
-        let first = timeout(CHECK_TIME, check_store(access, &check.target, &cluster, &markers));
-        first.await.context("the new store does not answer")??;
+        let first = timeout(CHECK_TIME, check_store(access, &check.target, &markers));
+        first.await.context(NO_ANSWER)??;
         let calls =
             Vec::from_iter(users.iter().map(|(name, admin)| ask(server, name, admin, &check)));
         join_all(calls).await.into_iter().collect::<anyhow::Result<()>>()
@@ -155,11 +169,10 @@ async fn check_everywhere(
     result
 }
 
-async fn check_store(
+async fn check_owner(
     access: &Access,
     target: &BackupSettings,
     cluster: &str,
-    markers: &[Marker],
 ) -> anyhow::Result<()> {
     let location = target.location().map_err(Error::msg)?;
     let found = access.contents(target).await.map_err(|error| explain(&location, error))?;
@@ -172,6 +185,15 @@ async fn check_store(
             );
         }
     }
+    Ok(())
+}
+
+async fn check_store(
+    access: &Access,
+    target: &BackupSettings,
+    markers: &[Marker],
+) -> anyhow::Result<()> {
+    let store = access.store(target)?;
     for marker in markers {
         marker.put().await?;
     }

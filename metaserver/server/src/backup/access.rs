@@ -1,4 +1,4 @@
-//! Requests of a move to stores that the upload does not use. Unlike the upload, they give up.
+//! Requests of moves and checks to the stores of backups. Unlike the upload, they give up.
 
 use std::path::PathBuf;
 use std::sync::Arc;

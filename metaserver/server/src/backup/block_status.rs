@@ -124,7 +124,7 @@ fn with_findings(
     let objects = if has_objects { findings.object_bytes } else { Some(0) };
     (status.namespace_bytes, status.history_bytes) = (upload.latest_bytes, upload.history_bytes);
     status.object_bytes = objects.unwrap_or(0);
-    let others = upload.latest_bytes + upload.history_bytes + status.former_bytes;
+    let others = upload.latest_bytes + upload.history_bytes + status.bytes_in_former_stores();
     status.stored_bytes = objects.filter(|_| upload.latest_bytes > 0).map(|bytes| bytes + others);
     if !recorded.has_datanodes || !(recorded.is_enabled || findings.is_watched) {
         return status;

@@ -22,7 +22,7 @@ mod lag;
 mod lost_batches;
 mod points;
 mod session;
-mod size;
+pub(crate) mod size;
 mod snapshot_reader;
 mod takeover;
 mod verification;

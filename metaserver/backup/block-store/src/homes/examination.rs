@@ -37,8 +37,7 @@ impl Examination<'_> {
     /// If the place in the settings fails. A former place may be gone.
     pub async fn run(mut self) -> Result<Finding, StoreError> {
         let (eras, home) = (self.eras, self.recorded.home());
-        let is_here = |era: &Era| era.cluster == self.cluster && era.place.is_same(&home.place);
-        let is_in_use = !self.recorded.eras.is_empty() || eras.all.iter().any(is_here);
+        let is_in_use = !self.recorded.eras.is_empty() || eras.has_used(self.cluster, &home.place);
         let mut adopted = Vec::new();
         for era in Vec::from_iter(eras.foreign()) {
             let exists = self.directory(era.name)?.exists().await?;
@@ -48,9 +47,10 @@ impl Examination<'_> {
                     continue;
                 }
                 let marker = self.compare(era.name, &rival.place).await?;
-                let has_used =
-                    |own: &Era| own.cluster == self.cluster && own.place.is_same(&rival.place);
-                if marker == Likeness::Same && !is_in_use && !eras.all.iter().any(has_used) {
+                if marker == Likeness::Same
+                    && !is_in_use
+                    && !eras.has_used(self.cluster, &rival.place)
+                {
                     return Ok(Finding::Original(rival.backup));
                 }
                 is_free &= rival.compare_places(&home, marker) == Likeness::Different;

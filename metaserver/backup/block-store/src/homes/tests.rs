@@ -84,6 +84,9 @@ async fn objects_are_adopted_unless_another_backup_may_own_them() {
     ] {
         let site = Site::new(former);
         assert_eq!(site.examine(cluster, namespace, blocks).await, expected, "{case:?}");
+        let (eras, recorded) = site.view(namespace, blocks);
+        let is_known = eras.original_at(cluster, &recorded.home()).is_some();
+        assert_eq!(is_known, expected == "stays away" && blocks == "first", "{case:?}");
         let entries = fs::read_dir(site.dir.path().join("first").join(ERA)).unwrap().count();
         assert_eq!(entries, 1 + usize::from(expected == "continues"), "{case:?}");
     }

@@ -120,6 +120,19 @@ impl Eras {
         (0..).zip(&self.all).filter(|(at, _)| !self.is_own(*at)).map(|(_, era)| era)
     }
 
+    /// Whether this cluster has uploaded to a place.
+    pub fn has_used(&self, cluster: &str, place: &BlockPlace) -> bool {
+        self.all.iter().any(|era| era.cluster == cluster && era.place.is_same(place))
+    }
+
+    /// The other backup whose objects are at the place of `next`, if this cluster never was there.
+    pub fn original_at(&self, cluster: &str, next: &Home) -> Option<String> {
+        let there = |era: &Era| era.homes().into_iter().find(|had| had.place.is_same(&next.place));
+        let was_there = self.all.iter().any(|era| era.cluster == cluster && there(era).is_some());
+        let last = self.all.iter().rev().find_map(there)?;
+        (!was_there && !last.passes_to(next)).then_some(last.backup)
+    }
+
     /// These eras without the former homes of the adopted ones. A verification must use this, or
     /// the original would hide what its copy lacks.
     pub fn at_home(&self) -> Self {

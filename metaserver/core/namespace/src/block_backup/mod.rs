@@ -107,8 +107,7 @@ pub struct Eras {
 impl Eras {
     pub fn new(all: Vec<Era>, settings: Option<&BackupSettings>) -> Self {
         let configured = settings.and_then(BackupSettings::block_place);
-        let name = |own: &BackupSettings| Some(own.location().ok()?.identify(&own.prefix));
-        let backup = settings.and_then(name).unwrap_or_default();
+        let backup = settings.map(BackupSettings::address).unwrap_or_default();
         let is_own =
             |era: &Era| era.backup == backup && configured.iter().any(|at| at.is_same(&era.place));
         Self { own: all.iter().map(is_own).collect(), all, configured, backup }

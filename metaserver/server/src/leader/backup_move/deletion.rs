@@ -13,8 +13,9 @@ use metafs_namespace::settings::BackupSettings;
 use metafs_namespace::{Action, Restriction};
 use tokio::time::{Instant, sleep};
 
-use super::{INTERVAL, Move, rules};
+use super::{INTERVAL, Move, published, rules};
 use crate::backup::access::Access;
+use crate::backup::backup_status;
 
 /// A history that expires so soon is awaited.
 const SHORT_HISTORY: Duration = Duration::from_secs(120);
@@ -64,6 +65,7 @@ impl Move<'_> {
         }
         if !own.is_empty() {
             self.verify().await?;
+            self.await_successor(&own).await?;
         }
         // All objects go first. Only a backup shows whose they are, and locations can share one.
         for former in &own {
@@ -77,6 +79,9 @@ impl Move<'_> {
         for former in &own {
             lines.push(self.delete_namespace(former).await?);
             self.propose(MoveStep::Forget(former.left.home().identity())).await?;
+        }
+        if !own.is_empty() {
+            published(self.member).namespace_bytes = None;
         }
         tracing::info!(?lines, "the deletion of former backups has ended");
         ensure!(!has_failed, "{}", lines.join(" "));
@@ -119,6 +124,33 @@ impl Move<'_> {
                  Repeat the command when it has expired, or lower these retentions"
             );
             self.show(format!("the history from before the move to expire{causes}"), None);
+            sleep(INTERVAL).await;
+        }
+    }
+
+    /// The former backups stay while only they can restore all files, or bring deleted ones back.
+    async fn await_successor(&self, all: &[Former]) -> anyhow::Result<()> {
+        let had_time = all.iter().any(|former| former.contents.complete.is_some());
+        let started = Instant::now();
+        loop {
+            let blocks = backup_status(&self.member.server, &self.member.node)
+                .and_then(|status| status.blocks)
+                .context("the leader has changed; try again")?;
+            ensure!(
+                blocks.lost_deleted_blocks == 0,
+                "nothing was deleted, because the present store lacks {} blocks of deleted files. \
+                 Repeat the command when these files have expired",
+                blocks.lost_deleted_blocks
+            );
+            if !had_time || blocks.complete.is_none_or(|own| own.restorable().is_some()) {
+                return Ok(());
+            }
+            ensure!(
+                started.elapsed() < SHORT_HISTORY,
+                "nothing was deleted, because only the former backup has a complete time. `metactl \
+                 status --detail` shows what the next one waits for"
+            );
+            self.show("a complete time in the present backup".into(), None);
             sleep(INTERVAL).await;
         }
     }

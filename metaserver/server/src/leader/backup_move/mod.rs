@@ -38,6 +38,7 @@ impl Duty for Mover {
     async fn lead(&mut self, member: &Member, term: Term) -> Step {
         let is_asked = published(member).deletion == Some(FormerDeletion::Running);
         let (record, backup) = read(member)?;
+        let is_empty = record.is_none();
         let is_off = record.is_some() && backup.is_none();
         let result = match record.zip(backup) {
             Some((record, backup)) => {
@@ -48,6 +49,7 @@ impl Duty for Mover {
         };
         let mut status = published(member);
         (status.waits_for, status.problem) = (is_off.then(|| "the mode AsyncUpload".into()), None);
+        status.namespace_bytes.take_if(|_| is_empty);
         match result {
             Ok(lines) if is_asked => status.deletion = Some(FormerDeletion::Done(lines)),
             Err(error) if is_asked => {
@@ -89,6 +91,10 @@ impl Move<'_> {
     /// Returns the sentences about a deletion.
     async fn step(&self, deletes: bool) -> anyhow::Result<Vec<String>> {
         let work = async {
+            let is_counted = published(self.member).namespace_bytes.is_some();
+            if !is_counted && self.record.copied_index.is_some() {
+                self.count_former().await;
+            }
             match self.record.copied_index {
                 Some(index) if deletes => self.delete_former(index).await,
                 Some(_) => Ok(Vec::new()),

@@ -1,17 +1,19 @@
 //! Waits until the new location has all that the cluster needs, and has it verified.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::bail;
 use futures::future::join_all;
 use metafs_admin_api::BackupStatus;
+use metafs_backup::stored_bytes;
 use metafs_backup_stores::borrowed_note;
 use metafs_namespace::backup::moves::MoveStep;
 use metafs_namespace::settings::BackupSettings;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::rules::{self, Wait};
-use super::{INTERVAL, Move, STALL_TIMEOUT};
+use super::{INTERVAL, Move, STALL_TIMEOUT, published};
 use crate::backup::backup_status;
 
 /// A former store may be down.
@@ -21,6 +23,7 @@ impl Move<'_> {
     pub(super) async fn complete(&self) -> anyhow::Result<()> {
         self.set_notes(true).await;
         let index = self.verify().await?;
+        self.count_former().await;
         self.set_notes(false).await;
         while let Err(error) = self.propose(MoveStep::Copied(index)).await {
             self.show("the namespace to record the move".into(), Some(error.to_string()));
@@ -60,6 +63,7 @@ impl Move<'_> {
             let is_switched = *server.backup().uploads_to.borrow() == self.backup.address();
             let Some(status) = backup_status(server, &self.member.node).filter(|_| is_switched)
             else {
+                self.show("the start of the upload".into(), None);
                 continue;
             };
             let is_probing = server.datanodes().backup_report().is_some_and(|own| own.is_probing);
@@ -78,6 +82,24 @@ impl Move<'_> {
                 problem => self.show(text, problem),
             }
         }
+    }
+
+    /// Counts the former backups of the namespace that answer. An alias adds nothing.
+    pub(super) async fn count_former(&self) {
+        let all = [&self.backup].into_iter().chain(&self.record.left);
+        let all = Vec::from_iter(all.map(|at| timeout(NOTE_TIME, self.size_at(at))));
+        let mut found = join_all(all).await.into_iter().map(|size| size.ok().flatten());
+        let present = found.next().flatten().map(|(nonce, _)| nonce);
+        let former = BTreeMap::from_iter(found.flatten().filter(|own| Some(own.0) != present));
+        published(self.member).namespace_bytes = Some(former.values().sum());
+    }
+
+    /// The owner's random number and the size of a backup of this cluster.
+    async fn size_at(&self, backup: &BackupSettings) -> Option<(u128, u64)> {
+        let access = self.access();
+        let (store, found) = (access.store(backup).ok()?, access.contents(backup).await.ok()??);
+        let bytes = access.run(stored_bytes(store.rows(), &access.retrier)).await.ok()?.ok()?;
+        rules::other_owner(&found, &self.cluster()).is_none().then_some((found.heartbeat.1, bytes))
     }
 
     /// Tells `metactl backup delete` of the move, also where it cannot ask the cluster.

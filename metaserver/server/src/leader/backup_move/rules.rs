@@ -41,6 +41,8 @@ pub(super) fn awaited(status: &BackupStatus, is_probing: bool, index: u64) -> Op
     if blocks.borrowed_blocks > 0 {
         let (count, mib) = (blocks.borrowed_blocks, blocks.waiting_bytes.div_ceil(1 << 20));
         wait(&format!("the copies of {count} blocks ({mib} MiB to upload)"), of_blocks)
+    } else if let Some(percent) = blocks.full_read_percent {
+        wait(&format!("the reading of all objects in the new store ({percent}%)"), of_blocks)
     } else if blocks.verifying {
         wait("the verification of the blocks in the new store", of_blocks)
     } else if blocks.counting || is_probing {
@@ -106,6 +108,7 @@ mod tests {
             ("blocks", "borrowedBlocks", json!(3), "copies of 3 blocks"),
             ("blocks", "counting", json!(true), "count"),
             ("blocks", "verifying", json!(true), "verification of the blocks"),
+            ("blocks", "fullReadPercent", json!(9), "9%"),
             ("blocks", "damagedBlocks", json!(2), "repair of 2"),
             ("verification", "runningPercent", json!(5), "5%"),
             ("verification", "damage", json!({ "foundMs": 1, "message": "m" }), "intact"),

@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use metafs_backup::verify::ReadError;
-use metafs_backup::{Outage, Random, Retrier, StoreError, StoreErrorKind};
-use metafs_backup_stores::Stores;
+use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_block_store::checks::{Check, FullRead, LARGE_SAMPLE};
 use metafs_block_store::inventory::{Depth, Inventory, InventoryError, SMALL_SAMPLE, Tally};
 use metafs_namespace::block_backup::Eras;
-use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::{INTERVAL, sweep};
+use crate::backup::access::Access;
 use crate::backup::complete_status::OBJECTS_DAMAGED;
 use crate::leader::runner::Member;
 use crate::state::now_ms;
@@ -20,8 +19,8 @@ use crate::state::now_ms;
 /// A step of a full read takes a hundredth of the blocks, within these bounds.
 const MIN_STEP: u64 = 256;
 const MAX_STEP: u64 = 8192;
-/// For so many ms, a request to the store of the namespace is repeated.
-const OUTAGE_MS: i64 = 10_000;
+/// For so long, a request to the store of the namespace is repeated.
+const OUTAGE: Duration = Duration::from_secs(10);
 
 /// Lists all objects of the namespace's blocks. Workers read the absent ones, and a `sample`.
 pub(super) async fn list_and_sample(
@@ -166,10 +165,8 @@ async fn take_inventory(member: &Member, depth: Depth) -> Result<Option<Tally>, 
     let refused =
         |why: String| StoreErrorKind::Rejected.error(format!("cannot verify the history: {why}"));
     let credentials = server.config().tablestore_credentials.clone();
-    let store =
-        Stores::connect(&backup.location().map_err(refused)?, credentials)?.open(&backup.prefix);
-    let (sender, outages) = watch::channel(None::<Outage>);
-    let retrier = Retrier::new(Random::default(), move |outage| drop(sender.send_replace(outage)));
+    let access = Access::new(credentials, OUTAGE);
+    let store = access.store(&backup)?;
     let findings = &server.block_backup().findings;
     let suspects = BTreeSet::from_iter(findings.lock().checks.lost_history.keys().copied());
     let progress = |directory: u8, tally: &Tally| {
@@ -182,7 +179,7 @@ async fn take_inventory(member: &Member, depth: Depth) -> Result<Option<Tally>, 
     };
     let inventory = Inventory {
         store: store.rows(),
-        retrier: &retrier,
+        retrier: &access.retrier,
         scratch: server.config().data_dir.clone(),
         buckets: server.block_backup().buckets.clone(),
         place: None,
@@ -191,25 +188,12 @@ async fn take_inventory(member: &Member, depth: Depth) -> Result<Option<Tally>, 
         suspects: suspects.clone(),
         progress: &progress,
     };
-    let result = tokio::select! {
-        result = inventory.take() => result,
-        error = lasting(outages) => return Err(error),
-    };
+    let result = access.run(inventory.take()).await?;
     match result {
         Ok(tally) => Ok(tally),
         // The verification of the namespace reports and repairs that.
         Err(InventoryError::Namespace(ReadError::NoBackup | ReadError::Damaged(_))) => Ok(None),
         Err(InventoryError::Namespace(error)) => Err(refused(error.to_string())),
         Err(InventoryError::Store(error)) => Err(error),
-    }
-}
-
-async fn lasting(outages: watch::Receiver<Option<Outage>>) -> StoreError {
-    loop {
-        sleep(Duration::from_secs(1)).await;
-        let outage = outages.borrow().clone().filter(|own| now_ms() - own.since_ms > OUTAGE_MS);
-        if let Some(Outage { kind, message, .. }) = outage {
-            return kind.error(message);
-        }
     }
 }

@@ -5,8 +5,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use metafs_backup::{Contents, Random, Retrier, StoreError, StoreErrorKind, outline};
-use metafs_backup_stores::Stores;
+use metafs_backup::{Contents, StoreError, StoreErrorKind};
 use metafs_block_store::homes::{Examination, Finding, count_former};
 use metafs_namespace::block_backup::{BlockBackupOp, Eras, Likeness};
 use metafs_namespace::command::BlockOp;
@@ -18,6 +17,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::INTERVAL;
+use crate::backup::access::Access;
 use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 use crate::state::block_backup::HomeReport;
 
@@ -147,9 +147,9 @@ async fn read_metadata(
     location: &Location,
 ) -> Result<Contents, StoreError> {
     let credentials = member.server.config().tablestore_credentials.clone();
-    let store = Stores::connect(location, credentials)?.open(&backup.prefix);
-    let retrier = Retrier::new(Random::default(), |_| ());
-    let read = timeout(TIMEOUT, outline(store.rows(), &retrier)).await;
+    let access = Access::new(credentials, TIMEOUT);
+    let there = BackupSettings::new(backup.mode, location.clone(), backup.prefix.clone());
+    let read = timeout(TIMEOUT, access.contents(&there)).await;
     let read = read.map_err(|_| failed(format!("{location} does not answer")))?;
     read.map_err(failed)?.ok_or_else(|| failed(format!("{location} has no backup")))
 }

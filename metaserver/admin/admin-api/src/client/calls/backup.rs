@@ -14,7 +14,7 @@ use crate::{Done, StoredBackup};
 
 /// Each is longer than the time that the called server gives to the stores.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
-const MOVE_TIMEOUT: Duration = Duration::from_secs(20);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(26);
 
 impl Client {
     /// Like [`Self::put_settings`]. From format 6 on, another location of the backup starts a move.
