@@ -132,7 +132,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let (before, mut next) = (self.block(id, index)?, block.clone());
         self.keep_line(&before, &mut next)?;
         next.lost_from = before.lasting_loss(next.block.length);
-        (next.tier, next.sharing) = (before.tier, before.sharing);
+        (next.tier, next.sharing) = (before.tier, before.sharing.clone());
         if !next.sharing.is_empty() {
             self.follow_copy(&mut next)?;
         }
