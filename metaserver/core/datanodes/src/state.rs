@@ -74,6 +74,8 @@ pub(crate) struct State {
     pub workers: Vec<std::net::SocketAddr>,
     /// See [`crate::Datanodes::set_inherited_stamp`].
     pub inherited_stamp: u64,
+    /// See [`metafs_namespace::View::flushed_through`].
+    pub flushed_through: u64,
     /// See [`crate::Datanodes::has_storage_types`].
     pub has_types: bool,
     pub machines: crate::locality::Machines,
@@ -106,6 +108,7 @@ impl State {
             jumped_term: None,
             workers: Vec::new(),
             inherited_stamp: 0,
+            flushed_through: 0,
             has_types: false,
             machines: Default::default(),
             external: Default::default(),

@@ -28,8 +28,8 @@ pub fn is_last_block_complete(file: &FileBlocks) -> bool {
 /// block are gone, or if the restore is to a complete time. Returns whether it has done that.
 ///
 /// Clients read nothing of a file unless a DataNode tells the length of that block. Only a
-/// read-only cluster hides a known loss: elsewhere, a reader gets an error after the stored bytes.
-/// A file in a snapshot keeps its length.
+/// read-only cluster hides a known loss, and never one of a complete time: otherwise, a reader
+/// gets an error after the stored bytes. A file in a snapshot keeps its length.
 ///
 /// # Errors
 /// Retriable unless this server knows what the store has. Only the leader finds that out.
@@ -94,10 +94,10 @@ fn restored_length(
         return Err(FsError::new(ErrorKind::Retriable, message).into());
     }
     let stored = datanodes.stored_length(last);
-    Ok(if (is_exact && stored >= last.extent()) || (is_lost && is_read_only) {
+    Ok(if (is_exact && stored >= last.extent()) || (is_lost && is_read_only && !is_exact) {
         Some(stored)
     } else {
-        (is_lost && stored > 0).then_some(stored.max(known))
+        (is_lost && (stored > 0 || is_exact)).then_some(stored.max(known))
     })
 }
 

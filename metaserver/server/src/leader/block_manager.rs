@@ -17,6 +17,7 @@ use metafs_namespace::settings::TablestoreMode;
 use metafs_namespace::{Action, Op, RowsError, View};
 
 use super::runner::{Duty, Member, Step, Term};
+use crate::backup::complete_status::may_be_promised;
 use crate::replica::Replica;
 use crate::state::ServerState;
 use crate::state::block_ids::leader_term;
@@ -81,6 +82,7 @@ impl Duty for Blocks {
 fn update_registry(server: &ServerState, node: &Replica) -> Result<(), RowsError> {
     server.datanodes().configure(node.view(|view| view.datanode_settings())??);
     server.datanodes().set_inherited_stamp(node.view(|view| view.eras())??.inherited_stamp());
+    server.datanodes().set_flushed_through(node.view(|view| view.flushed_through())??);
     server.datanodes().forget_replaced(Instant::now());
     Ok(())
 }
@@ -96,14 +98,16 @@ fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
     let eras = node.view(|view| view.uploads_blocks().ok()?.then(|| view.eras().ok())?);
     let may_open = |eras: Eras| server.block_backup().home.lock().may_open_era(&eras, &cluster);
     let is_alarm_unsaved = server.backup_findings().is_alarm_unsaved();
+    // Unlike `applied_index`, this rises only after the changes of blocks are published.
+    let index = *node.applied().borrow();
     BackupFacts {
-        is_alarm_unsaved,
+        is_alarm_unsaved: is_alarm_unsaved || (!is_foreign && may_be_promised(server, node)),
         has_known_damage: server.block_backup().has_known_damage(),
         opens_no_era: !eras.ok().flatten().is_some_and(may_open),
         is_unverified: verification.verified_ms.is_none() || verification.error.is_some(),
         uploader: node.cluster_id().filter(|_| !is_foreign),
         is_fenced,
-        index: node.applied_index(),
+        index,
     }
 }
 

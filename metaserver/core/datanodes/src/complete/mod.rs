@@ -10,6 +10,9 @@ mod schedule;
 pub use self::schedule::{Outlook, Schedule, Turn};
 use crate::Datanodes;
 
+/// Points may delay clients for one part in so many of the time.
+pub(crate) const DELAY_SHARE: u32 = 10;
+
 /// The state that a point stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PointEnd {

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use super::DELAY_SHARE;
+
 /// The time between two points that need no measuring, with and without new log entries.
 const BUSY: Duration = Duration::from_secs(1);
 const IDLE: Duration = Duration::from_secs(3);
@@ -43,11 +45,13 @@ pub struct Schedule {
     /// The last failure since then, and the pause after it.
     failed: Option<(Instant, Duration)>,
     wait: Duration,
+    /// By then, the delays so far are within their share of the time.
+    paid_at: Option<Instant>,
 }
 
 impl Default for Schedule {
     fn default() -> Self {
-        Self { completed: None, flushed: None, failed: None, wait: MIN_WAIT }
+        Self { completed: None, flushed: None, failed: None, wait: MIN_WAIT, paid_at: None }
     }
 }
 
@@ -61,8 +65,10 @@ impl Schedule {
         let (began, last_index) = self.completed.unzip();
         // Short-lived writers may spoil each plain point, although none is seen now.
         let measures = has_writers || self.failed.is_some();
+        // One slow attempt does not postpone the next.
+        let may_delay = self.paid_at.is_none_or(|at| at <= now + MIN_WAIT * DELAY_SHARE);
         match interval {
-            Some(interval) if may_begin && measures && is_older(began, interval) => {
+            Some(interval) if may_begin && may_delay && measures && is_older(began, interval) => {
                 Some(Turn::Measured(self.wait))
             }
             Some(interval) if has_writers => {
@@ -87,6 +93,11 @@ impl Schedule {
         let took = took.filter(|took| *took < MAX_WAIT);
         self.wait =
             took.map_or(Duration::ZERO, |took| took.saturating_mul(2).clamp(MIN_WAIT, MAX_WAIT));
+    }
+
+    /// Notes for how long commands had to wait from `began` on.
+    pub fn record_delay(&mut self, began: Instant, delay: Duration) {
+        self.paid_at = Some(self.paid_at.map_or(began, |at| at.max(began)) + delay * DELAY_SHARE);
     }
 
     pub fn record_failure(&mut self, now: Instant) {
@@ -121,6 +132,14 @@ mod tests {
         assert_eq!(turn(Outlook { interval: None, ..WRITING }, 1), Some(Turn::Plain));
         let idle = Outlook { has_writers: false, index: 1, ..WRITING };
         assert_eq!([turn(idle, 2), turn(idle, 3)], [None, Some(Turn::Plain)]);
+    }
+
+    #[test]
+    fn slow_attempts_become_rare_and_the_uploads_continue() {
+        let (mut schedule, start) = (Schedule::default(), Instant::now());
+        schedule.record_delay(start, Duration::from_secs(4));
+        let turn = |seconds| schedule.next_turn(WRITING, start + Duration::from_secs(seconds));
+        assert_eq!([turn(29), turn(30)], [Turn::Flush, Turn::Measured(MIN_WAIT)].map(Some));
     }
 
     #[test]

@@ -115,7 +115,8 @@ fn store_obstacle(board: &JobBoard, eras: &Eras, row: &FileBlock) -> Option<Obst
 impl State {
     /// Whether a DataNode of a block's pipeline is not dead. It may not have reported the block.
     pub(crate) fn has_live_target(&self, row: &FileBlock, now: Instant) -> bool {
-        let mut targets = row.pipeline.iter().flatten();
+        let mut targets =
+            row.pipeline.iter().flatten().filter(|to| self.may_have_unreported(&to.datanode, row));
         targets.any(|to| self.datanodes.get(&to.datanode).is_some_and(|own| own.is_live(now)))
     }
 }

@@ -123,6 +123,9 @@ impl Manager {
         if is_written_off && self.findings.missing.remove(id) {
             self.findings.corrupt.remove(id);
             self.write_offs.blocks.insert(id);
+        } else if is_written_off && self.backup.is_used() {
+            // The backup has left it out, but it is not lost any more.
+            self.urgent.blocks.insert(id);
         }
         if let Some(leadership) = &mut state.leadership {
             if stored.is_none_or(|own| !own.block.is_being_written()) {

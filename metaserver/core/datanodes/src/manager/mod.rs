@@ -233,6 +233,10 @@ impl Manager {
         self.recoveries.may_give_up = view.format().has(GIVE_UP_BLOCK);
         let is_changed = self.backup.observe(view, &changes)?;
         self.census.is_due |= is_changed;
+        if changes.has_undeleted || changes.overflowed {
+            self.write_offs.restart();
+        }
+        self.backup.point.has_stale_write_offs = self.write_offs.is_stale;
         let due = self.backup.collect(&mut self.datanodes.state.write(), &round, is_changed);
         let queue = if due.len() <= STEP as u64 { &mut self.urgent } else { &mut self.backlog };
         queue.blocks.insert_all(&due);

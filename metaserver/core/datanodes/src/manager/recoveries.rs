@@ -237,6 +237,7 @@ fn participants(
     // DataNodes report a replica that is being written only with their next heartbeat.
     let unreported = pipeline.iter().filter(|target| {
         datanode(target).is_some_and(|datanode| !datanode.is_stale(now))
+            && state.may_have_unreported(&target.datanode, stored)
             && !holders.iter().any(|holder| state.uuid(holder) == target.datanode)
     });
     let reported = reported.into_iter().filter_map(|holder| state.locate(holder, now));

@@ -23,9 +23,18 @@ pub(super) struct WriteOffs {
     /// The id at which the next step starts.
     next: u64,
     paused_until: Option<Instant>,
+    /// Not all of `blocks` were looked up since a file was brought back.
+    pub is_stale: bool,
 }
 
 impl WriteOffs {
+    /// Looks all blocks up again, without pauses.
+    pub fn restart(&mut self) {
+        if !self.blocks.is_empty() {
+            (self.next, self.paused_until, self.is_stale) = (0, None, true);
+        }
+    }
+
     /// Returns blocks whose files were deleted or brought back. The caller must check them.
     pub fn advance<R: Rows + ?Sized>(
         &mut self,
@@ -50,7 +59,8 @@ impl WriteOffs {
                 changed.push(id);
             }
         }
-        self.paused_until = changed.is_empty().then(|| now + PAUSE);
+        self.is_stale &= self.next != 0;
+        self.paused_until = (changed.is_empty() && !self.is_stale).then(|| now + PAUSE);
         Ok(changed)
     }
 }

@@ -16,6 +16,16 @@ const BATCH_JOBS: usize = 128;
 const BATCH_BYTES: u64 = 16 << 20;
 
 impl State {
+    /// Whether a DataNode of a block's pipeline is registered, and counts without a reported replica.
+    ///
+    /// A block of a restored complete time has no writer, so a full report settles that. A DataNode
+    /// without it would tell readers and recoveries the length 0, which hides the loss.
+    pub(crate) fn may_have_unreported(&self, datanode: &str, block: &FileBlock) -> bool {
+        let needs_replica = block.ends_at_flushed(self.flushed_through)
+            && self.stored_length(block) < block.extent();
+        self.datanodes.get(datanode).is_some_and(|own| !(needs_replica && own.is_known))
+    }
+
     fn is_in_store(&self, block: &FileBlock) -> bool {
         let board = self.leadership.as_ref().map(|own| &own.board);
         objects::is_in_store(block, self.inherited_stamp, board)
@@ -29,6 +39,13 @@ impl State {
 impl Datanodes {
     pub(crate) fn with_board<T>(&self, edit: impl FnOnce(&mut JobBoard) -> T) -> Option<T> {
         self.state.write().leadership.as_mut().map(|own| edit(&mut own.board))
+    }
+
+    /// Applies [`metafs_namespace::View::flushed_through`].
+    pub fn set_flushed_through(&self, stamp: u64) {
+        if self.state.read().flushed_through != stamp {
+            self.state.write().flushed_through = stamp;
+        }
     }
 
     /// Applies [`metafs_namespace::block_backup::Eras::inherited_stamp`].
@@ -75,7 +92,11 @@ impl Datanodes {
         block.is_being_written()
             && (block.backed_up().is_some() || !state.awaits_reports(now))
             && state.replicas_of(block.block.id).next().is_none()
-            && !block.pipeline.iter().flatten().any(|to| state.datanodes.contains_key(&to.datanode))
+            && !block
+                .pipeline
+                .iter()
+                .flatten()
+                .any(|to| state.may_have_unreported(&to.datanode, block))
     }
 
     /// The workers that serve objects to the clients of this server; empty: it does so itself.

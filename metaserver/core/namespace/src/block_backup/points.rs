@@ -30,7 +30,8 @@ pub enum DropCause {
 impl Op {
     /// Whether it must not come between a complete time and the state that restores this time.
     ///
-    /// These take files, names or bytes away. A new snapshot may record more than was measured.
+    /// These take files, names or bytes away. A new snapshot or an undeleted file may have more
+    /// than was measured.
     #[inline]
     pub fn spoils_point(&self) -> bool {
         let mutation = match self {
@@ -53,6 +54,7 @@ impl Op {
             | Mutation::Truncate { .. }
             | Mutation::Concat { .. }
             | Mutation::Abandon { .. }
+            | Mutation::Undelete(_)
             | Mutation::Snapshot(_) => true,
             _ => false,
         }

@@ -181,6 +181,8 @@ pub struct BlockChanges {
     pub files: Vec<u64>,
     /// Those of the `blocks` that have lost bytes before their upload, in the order of the commands.
     pub dropped: Vec<Dropped>,
+    /// Deleted files were brought back. Their blocks are not listed.
+    pub has_undeleted: bool,
     /// There were too many changes to list.
     pub overflowed: bool,
 }
@@ -193,6 +195,7 @@ impl BlockChanges {
         self.blocks.extend(later.blocks);
         self.files.extend(later.files);
         self.dropped.extend(later.dropped);
+        self.has_undeleted |= later.has_undeleted;
         // A row takes more memory than an id.
         let size = self.blocks.len() + self.files.len() + 8 * self.dropped.len();
         if later.overflowed || size > Self::MAX {

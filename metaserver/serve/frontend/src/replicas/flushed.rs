@@ -4,6 +4,7 @@
 //! pipeline has all that was flushed before the row was read, also while the pipeline is replaced.
 
 use std::io;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
@@ -22,6 +23,9 @@ use crate::Backend;
 const CONCURRENCY: usize = 32;
 /// Once a length is known, the other DataNodes of a block get this time.
 const GRACE: Duration = Duration::from_millis(30);
+/// Whenever so many blocks have waited in vain, each later one does without one more answer.
+/// Otherwise a DataNode that hangs would cost that time for each of its blocks.
+const MAX_TIMEOUTS: usize = 2 * CONCURRENCY;
 
 /// Returns for each of the open `blocks` at least what was flushed before its row was read.
 /// `None`: no DataNode has told that within the `time_limit`, which is for all blocks together.
@@ -35,7 +39,13 @@ pub async fn measure(
 ) -> Result<Vec<Option<Prefix>>, FsError> {
     let pool = backend.applied(|view| Ok(view.block_pool()?))?.unwrap_or_default().pool_id;
     let (access, deadline) = (BlockAccess::of(backend)?, Instant::now() + time_limit);
-    let asker = &Asker { datanodes: backend.datanodes(), access, pool, deadline };
+    let asker = &Asker {
+        datanodes: backend.datanodes(),
+        access,
+        pool,
+        deadline,
+        timeouts: AtomicUsize::new(0),
+    };
     let ask = |index: usize| async move { (index, asker.ask(&blocks[index]).await) };
     let mut answers = stream::iter(0..blocks.len()).map(ask).buffer_unordered(CONCURRENCY);
     let mut all = vec![None; blocks.len()];
@@ -50,6 +60,7 @@ struct Asker<'a> {
     access: BlockAccess,
     pool: String,
     deadline: Instant,
+    timeouts: AtomicUsize,
 }
 
 impl Asker<'_> {
@@ -69,6 +80,9 @@ impl Asker<'_> {
                 Ok(length) => {
                     answers.lengths.push(length);
                     if answers.flushed(block).is_some() {
+                        if questions.len() <= self.timeouts.load(Ordering::Relaxed) / MAX_TIMEOUTS {
+                            return answers.flushed(block);
+                        }
                         deadline = deadline.min(Instant::now() + GRACE);
                     }
                 }
@@ -78,6 +92,7 @@ impl Asker<'_> {
                 Err(error) => tracing::debug!(block = %block.block, %error, "no visible length"),
             }
         }
+        self.timeouts.fetch_add(usize::from(!questions.is_empty()), Ordering::Relaxed);
         answers.flushed(block)
     }
 }

@@ -133,7 +133,8 @@ impl Points {
     async fn take_measured(&mut self, member: &Member, wait: Duration) -> Attempt {
         let Member { server, node } = member;
         let keeps_up = server.backup().upload().is_some_and(|upload| upload.synced());
-        let gate = server.block_backup().gate.close(if keeps_up { wait } else { Duration::ZERO });
+        let wait = if keeps_up { wait } else { Duration::ZERO };
+        let gate = server.block_backup().gate.close(wait);
         let (time_ms, began) = (cluster_ms(server, node), Instant::now());
         let attempt = match flushed::record(member, true).await {
             Ok(unknown) if unknown.is_empty() => {
@@ -147,6 +148,7 @@ impl Points {
             }
         };
         let is_exact = gate.open();
+        self.schedule.record_delay(began, began.elapsed().min(wait));
         self.schedule.record_attempt(attempt.is_ok().then(|| began.elapsed()));
         match attempt {
             Ok(_) if !is_exact && !keeps_up => Err(Some(Wait::new(JOURNAL))),

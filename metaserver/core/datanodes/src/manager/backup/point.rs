@@ -14,13 +14,15 @@ use metafs_types::block_jobs::{Job, JobResult, Task};
 
 use super::Backup;
 use crate::block_set::BlockSet;
-use crate::complete::{PointReport, PointRequest, PointState};
+use crate::complete::{DELAY_SHARE, PointReport, PointRequest, PointState};
 use crate::manager::round::Round;
 
 /// Limit of held blocks.
 const MAX_HELD: usize = 100_000;
 /// Limit for the delay of a truncation, and for any hold while the DataNodes are short of space.
 const SHORT_HOLD: Duration = Duration::from_secs(10);
+/// A truncation that waits for longer shows a slow store or DataNode.
+const SLOW_HOLD: Duration = Duration::from_secs(4);
 /// So often the replicas of a held block may fail. No person could accept its loss.
 const MAX_FAILURES: u8 = 5;
 /// Limit of blocks in a report.
@@ -56,6 +58,10 @@ pub(in crate::manager) struct Point {
     /// The block that has spoiled a point since the last complete one. Truncations then wait between
     /// points too, or a file that is cut and appended to again and again would spoil each one.
     spoiler: Option<u64>,
+    /// After a slow upload, no further truncation waits until then.
+    no_delay_until: Option<Instant>,
+    /// A file with a lost block may be back, and `unstored` does not show that yet.
+    pub has_stale_write_offs: bool,
     damages: u64,
 }
 
@@ -184,6 +190,13 @@ impl Point {
     }
 
     fn limit_holds(&mut self, round: &Round) {
+        let cuts = self.held.values().filter(|held| held.dropped.cause == DropCause::Truncation);
+        if let Some(since) = cuts.map(|held| held.since).min()
+            && round.now > since + SLOW_HOLD
+        {
+            let delay = round.now.duration_since(since).min(SHORT_HOLD);
+            self.no_delay_until = self.no_delay_until.max(Some(since + delay * DELAY_SHARE));
+        }
         let is_short = !round.short_types.is_empty();
         let overdue = self.held.iter().find(|(_, held)| {
             round.now >= held.since + SHORT_HOLD
@@ -226,7 +239,7 @@ impl Backup {
             Some((REPAIR, Some(&self.damaged)))
         } else if self.context.era.is_none() || !self.context.has_pieces {
             Some(("the start of the uploads of blocks", None))
-        } else if self.checked.is_none() {
+        } else if self.checked.is_none() || self.point.has_stale_write_offs {
             Some(("the leader's check of all blocks", None))
         } else {
             let copies = ("the copying of blocks from a former store", Some(&self.borrowed));
@@ -237,7 +250,8 @@ impl Backup {
     /// Call it before the results and the checks of a step.
     pub(super) fn advance_point(&mut self, request: PointRequest, round: &Round) {
         let obstacle = self.point_obstacle().map(|(awaited, _)| awaited);
-        let may_delay = self.store_failures.age(round.now) < SHORT_HOLD;
+        let may_delay = self.store_failures.age(round.now) < SHORT_HOLD
+            && self.point.no_delay_until.is_none_or(|end| round.now >= end);
         let point = &mut self.point;
         point.follow(request);
         for dropped in take(&mut point.dropped) {

@@ -27,6 +27,7 @@ impl Backup {
     pub fn collect(&mut self, state: &mut State, round: &Round, is_changed: bool) -> BlockSet {
         let now = round.now;
         state.inherited_stamp = self.context.eras.inherited_stamp();
+        state.flushed_through = self.context.flushed_through;
         let mut due = take(&mut self.marked);
         let Some(board) = state.leadership.as_mut().map(|own| &mut own.board) else { return due };
         if is_changed {

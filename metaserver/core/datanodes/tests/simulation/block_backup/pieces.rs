@@ -154,6 +154,26 @@ fn a_restored_open_block_has_all_stored_bytes_or_exactly_those_of_a_complete_tim
 }
 
 #[test]
+fn a_restored_end_without_its_objects_is_missing_although_its_datanode_lives() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.begin(1, &[0]);
+    flush(&mut cluster, id);
+    let rows = cluster.rows.clone();
+    cluster.delete(id);
+    store.run(&mut cluster, 20);
+    assert!(cluster.holders(id).is_empty());
+    restore(&mut cluster, &rows);
+    end_at_flushed(&mut cluster, &rows);
+    store.run(&mut cluster, 20);
+    assert_eq!(cluster.known().restored_blocks().unwrap().files_with_lost_blocks, 1);
+    enable(&mut cluster);
+    store.run(&mut cluster, 10);
+    cluster.mutate(Mutation::RecoverLease { path: path(id), holder: "other".into() }).unwrap();
+    store.run(&mut cluster, 20);
+    assert_eq!((cluster.status().missing, row(&cluster, id).is_open()), (1, true));
+}
+
+#[test]
 fn the_copy_of_a_truncation_uses_the_objects_of_its_source_but_is_not_evicted_for_them() {
     let (mut cluster, mut store, source) = with_block();
     cluster.take_snapshot();

@@ -3,6 +3,9 @@
 use bytes::Bytes;
 use metafs_datanodes::complete::{PointEnd, PointState};
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::settings::{Hours, Settings, UndeleteSettings};
+use metafs_namespace::undelete::Undelete;
+use metafs_namespace::{Mutation, Op};
 
 use super::blocks;
 use super::marks::with_block;
@@ -129,6 +132,40 @@ fn a_lost_block_is_named_until_its_file_is_deleted() {
     cluster.delete(id);
     store.run(&mut cluster, 30);
     assert_next_point_is_stored(&mut cluster, &mut store);
+}
+
+#[test]
+fn an_undeleted_lost_file_gives_the_point_up_even_if_it_is_deleted_again() {
+    let (mut cluster, mut store, _) = with_block();
+    let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(1) });
+    let backup = cluster.view().settings().unwrap().backup.clone();
+    let settings = Settings { backup, undelete, ..Settings::default() };
+    cluster.apply(Op::SetSettings(Box::new(settings))).unwrap();
+    let id = cluster.write(1, &[0], false);
+    super::wipe(&mut cluster);
+    cluster.delete(id);
+    store.run(&mut cluster, DEAD_AFTER + 60);
+    cluster.mutate(Mutation::Undelete(Undelete { id: 1, ..Undelete::default() })).unwrap();
+    take_point(&cluster);
+    cluster.delete(id);
+    store.run(&mut cluster, 5);
+    assert!(matches!(state(&cluster), PointState::GivenUp(_)));
+    take_point(&cluster);
+    store.run(&mut cluster, 5);
+    assert_eq!(state(&cluster), PointState::Stored);
+}
+
+#[test]
+fn uploads_that_hang_delay_only_the_first_truncation() {
+    let (mut cluster, _, _) = with_block();
+    for is_delayed in [true, false] {
+        let id = cluster.write(1, &[0], false);
+        take_point(&cluster);
+        cluster.truncate(id);
+        cluster.run(9);
+        assert_eq!(cluster.stored(id).unwrap().block.is_finished(), !is_delayed);
+        cluster.run(9);
+    }
 }
 
 #[test]

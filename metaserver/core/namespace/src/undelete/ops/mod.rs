@@ -81,6 +81,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.create_parents(actor, parent, &above[above.len() - known..])?;
         }
         self.attach(&inode, target)?;
+        self.block_changes.has_undeleted = true;
         Ok(Reply::Done)
     }
 
