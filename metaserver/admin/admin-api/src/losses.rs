@@ -18,7 +18,9 @@ pub struct LossRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Losses {
+    /// One entry for each path of a file.
     pub files: Vec<FileLoss>,
+    /// The cursor of the next page. `None`: this is the last one.
     pub next: Option<u64>,
     /// What the leader waits for before it knows all losses.
     pub waits_for: Option<String>,
@@ -28,6 +30,7 @@ pub struct Losses {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct FileLoss {
+    /// It may lead into a snapshot.
     pub path: String,
     /// The id under which undelete keeps the file, which had this path.
     pub deletion: Option<u64>,
@@ -39,16 +42,20 @@ pub struct FileLoss {
     pub lost_bytes: u64,
     /// The length to which an acceptance cuts the file. `None`: the file keeps its length.
     pub cut_to: Option<u64>,
+    /// Whether the loss is accepted.
     pub state: LossState,
     /// Why the loss cannot be accepted now.
     pub obstacle: Option<String>,
 }
 
+/// Whether a person has accepted a loss.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LossState {
+    /// Nobody has accepted it.
     #[default]
     Lost,
     /// This request has accepted it.
     Accepted,
+    /// An earlier request has accepted it.
     AcceptedBefore,
 }

@@ -153,7 +153,7 @@ pub async fn run(
         Action::Delete { selector, with_blocks } => {
             let located = store.locate_one(&connection).await?;
             if with_blocks && located.is_of_cluster() {
-                borrowers::check_unused(&connection.connect()?).await?;
+                borrowers::check_unused(&connection.clone().connect()?).await?;
             }
             output.confirm(manage::delete(&connection, &located, &selector, with_blocks).await?)
         }
