@@ -200,7 +200,8 @@ fn a_block_that_has_lost_its_last_piece_keeps_the_others() {
     store.objects.retain(|name, _| name.piece.start == 0);
     wipe(&mut cluster);
     store.run(&mut cluster, DEAD_AFTER + 20);
-    assert_eq!((cluster.status().missing, cluster.known().partly_stored(9)), (1, vec![id]));
+    let stored = cluster.known().stored_length(&row(&cluster, id));
+    assert_eq!((cluster.status().missing, stored), (1, 100));
     assert!(cluster.known().is_read_from_store(&row(&cluster, id), cluster.now));
     cluster.manage(BlockOp::GiveUp(row(&cluster, id).block));
     store.run(&mut cluster, 10);
