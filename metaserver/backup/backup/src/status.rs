@@ -7,7 +7,7 @@ use metafs_types::{
     RestoreWindow, UploadPhase,
 };
 
-use crate::meta::{BlockObjects, Findings, Meta, ObjectPin};
+use crate::meta::{BlockObjects, Findings, Meta, ObjectPin, Point};
 use crate::retry::Outage;
 
 pub use crate::meta::Moment;
@@ -96,6 +96,8 @@ pub struct UploadStatus {
     pub pins: Vec<ObjectPin>,
     /// The latest complete time that the store has recorded for this cluster.
     pub complete: Option<CompleteTime>,
+    /// The point of [`Self::complete`], if it is in the present journal.
+    pub point: Option<Point>,
     /// Why the store's record withdraws it.
     pub withdrawn: Option<String>,
 }
@@ -123,6 +125,8 @@ impl UploadStatus {
         });
         let is_own = meta.is_backup_of(&meta.owner.cluster);
         self.complete = meta.latest_point().filter(|_| is_own).map(|point| point.time());
+        let chain = meta.backup().map(|(_, chain)| chain.id);
+        self.point = meta.latest_point().filter(|point| is_own && Some(point.chain) == chain);
         self.withdrawn = meta.points.withdrawn.clone().filter(|_| is_own);
         self.history_ms = meta.history.retention_ms;
         self.verification.last_success_ms = findings.last_success_ms;

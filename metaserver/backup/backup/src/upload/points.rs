@@ -84,6 +84,13 @@ impl PointExchange {
         });
     }
 
+    /// The last log index that is known to have the state of a `recorded` point. A later point with
+    /// the same state is recorded only with the next heartbeat.
+    pub fn last_index_of(&self, recorded: &Point) -> u64 {
+        let same = self.0.borrow().confirmed.filter(|(point, _)| point.has_state_of(recorded));
+        same.map_or(recorded.index, |(point, _)| point.index)
+    }
+
     /// Gives the pending point up.
     pub fn cancel(&self) {
         self.0.send_modify(|own| (own.request, own.pending) = (None, None));

@@ -9,9 +9,11 @@ use metafs_namespace::block_backup::BlockBackupOp;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::{Op, Rows, RowsError, View};
 
+use super::drain_point::LastPoint;
 use super::drain_waits::{MAX_NAMED, Paths, waits};
 use super::{INTERVAL, sweep};
 use crate::backup::backup_status;
+use crate::backup::complete_status::is_expected;
 use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 
 /// Limit of files in one command.
@@ -28,6 +30,7 @@ pub(in crate::leader) struct Drain {
     /// A log index at which all blocks had their marks too.
     marked: Option<u64>,
     confirmations: u32,
+    last_point: LastPoint,
 }
 
 impl Duty for Drain {
@@ -59,11 +62,14 @@ impl Duty for Drain {
             return Ok(INTERVAL);
         };
         let is_complete = self.is_complete(member, checked.map(|(index, _)| index), &status)?;
-        *shared.drained.lock() = is_complete.then_some((term.number, started_ms));
+        let is_drained = is_complete && self.settle_point(member);
+        *shared.drained.lock() = is_drained.then_some((term.number, started_ms));
         if !is_complete {
             self.confirm_repair(member, &status);
             let paths = find_paths(member, &open).await?;
             *shared.drain_waits.lock() = waits(&status, open.len() as u64, &paths);
+        } else if !is_drained {
+            *shared.drain_waits.lock() = vec!["a complete time with the last writes".to_owned()];
         }
         Ok(INTERVAL)
     }
@@ -96,6 +102,24 @@ impl Drain {
                 .verification
                 .as_ref()
                 .is_none_or(|last| last.damage.is_none() && last.running_percent.is_none()))
+    }
+
+    /// Returns true once a restore to the complete time either has all writes, or is refused.
+    fn settle_point(&mut self, Member { server, node }: &Member) -> bool {
+        if !is_expected(node) {
+            return true;
+        }
+        let backup = server.backup();
+        let is_withdrawing = backup.points.withdrawal().is_some();
+        let Some(upload) = backup.upload() else { return false };
+        let index = upload.point.map(|point| backup.points.last_index_of(&point));
+        let may_be_promised = is_withdrawing || upload.complete.is_some();
+        let next = self.last_point.next(index >= self.closed, may_be_promised, Instant::now());
+        if next == LastPoint::Withdrawing && next != self.last_point {
+            backup.points.withdraw("it lacks the last writes before a backup drain");
+        }
+        self.last_point = next;
+        next == LastPoint::Settled
     }
 
     fn confirm_repair(&mut self, member: &Member, status: &BackupStatus) {

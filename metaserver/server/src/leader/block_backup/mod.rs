@@ -5,6 +5,7 @@ mod checks;
 mod crew;
 mod dispatch;
 mod drain;
+mod drain_point;
 mod drain_waits;
 mod garbage;
 mod homes;
