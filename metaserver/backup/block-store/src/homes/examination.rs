@@ -11,7 +11,7 @@ use crate::shelf::Buckets;
 pub enum Finding {
     /// The cluster may upload, after this adoption.
     Usable(Option<Adoption>),
-    /// The place is that of this backup, from which the namespace comes. It must stay untouched.
+    /// The place may be that of this backup, from which the namespace comes. It must stay untouched.
     Original(String),
 }
 
@@ -42,18 +42,22 @@ impl Examination<'_> {
         for era in Vec::from_iter(eras.foreign()) {
             let exists = self.directory(era.name)?.exists().await?;
             let mut is_free = exists && self.may_adopt;
+            let mut was_here = false;
             for rival in self.rivals(era, &home) {
                 if !exists && !rival.place.is_same(&home.place) {
                     continue;
                 }
                 let marker = self.compare(era.name, &rival.place).await?;
-                if marker == Likeness::Same
-                    && !is_in_use
-                    && !eras.has_used(self.cluster, &rival.place)
-                {
+                let is_other = rival.compare_places(&home, marker) == Likeness::Different;
+                let was_there = eras.has_used(self.cluster, &rival.place);
+                was_here |= was_there && marker == Likeness::Same;
+                let may_be_original = marker == Likeness::Same || (!is_other && !was_here);
+                if may_be_original && !is_in_use && !was_there {
+                    // The former address may answer the next examination.
+                    self.compared.retain(|(_, known)| *known != Likeness::Unknown);
                     return Ok(Finding::Original(rival.backup));
                 }
-                is_free &= rival.compare_places(&home, marker) == Likeness::Different;
+                is_free &= is_other;
             }
             adopted.extend(is_free.then_some(era));
         }

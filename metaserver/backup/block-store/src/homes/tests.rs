@@ -95,11 +95,33 @@ async fn objects_are_adopted_unless_another_backup_may_own_them() {
 #[tokio::test]
 async fn without_the_former_address_only_objects_beside_their_backup_are_adopted() {
     for (former, namespace, expected) in
-        [("first", "copy", "adopts"), ("table", "other", "uploads")]
+        [("first", "copy", "adopts"), ("table", "other", "stays away")]
     {
         let site = Site::new(former);
         fs::remove_dir_all(site.dir.path().join("first/p")).unwrap();
         assert_eq!(site.examine("new", namespace, "copy").await, expected);
+    }
+}
+
+#[tokio::test]
+async fn a_restored_cluster_waits_until_the_original_shows_that_a_place_is_a_copy() {
+    let site = Site::new("table");
+    let [first, away] = ["first", "away"].map(|name| site.dir.path().join(name));
+    let (eras, recorded) = &site.view("other", "copy");
+    let (buckets, mut known) = (&Buckets::new(None), Vec::new());
+    for (from, to, waits) in [(&first, &away, true), (&away, &first, false)] {
+        fs::rename(from, to).unwrap();
+        let (cluster, compared) = ("new", &mut known);
+        let examination = Examination {
+            buckets,
+            eras,
+            cluster,
+            recorded,
+            aliases: &[],
+            may_adopt: true,
+            compared,
+        };
+        assert_eq!(matches!(examination.run().await.unwrap(), Finding::Original(_)), waits);
     }
 }
 

@@ -71,7 +71,8 @@ fn check_errors(blocks: &BlockBackupStatus, found: &mut Found) {
     if let Some(owner) = &blocks.location_owner {
         let text = format!(
             "No block is uploaded, because {} belongs to the backup {owner}, from which this \
-             cluster comes. Name another bucket in backup.blocks, or another prefix.",
+             cluster comes. Name another bucket in backup.blocks, or another prefix. A copy \
+             counts as the original while that does not answer, unless its bucket has another name.",
             blocks.location
         );
         found.add(Reason::BackupUnusable, text);
