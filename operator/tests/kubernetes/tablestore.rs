@@ -102,6 +102,7 @@ fn recovering(state: RecoveryState) -> BackupStatus {
             finished_ms: None,
             target_time_ms: None,
             target_applied_before: false,
+            target_is_complete: None,
             settings_differences: None,
             incomplete_files: Vec::new(),
             complete: None,

@@ -183,6 +183,7 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         finished_ms,
         target_time_ms,
         target_applied_before,
+        target_is_complete: _,
         complete: _,
         blocks,
         incomplete_files: _,
@@ -199,6 +200,9 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
     if let (Some(target), Some(time)) = (target_time_ms, recovered_time_ms) {
         let (target, time) = (moment::show(*target), moment::show(*time));
         let _ = writeln!(out, "Target: {target}, restored as of {time}");
+    }
+    if let Some(kind) = recovery.kind_of_target() {
+        let _ = writeln!(out, "{kind}");
     }
     if *target_applied_before {
         out.push_str(

@@ -110,11 +110,20 @@ fn one_line(text: &str) -> String {
 }
 
 impl RecoveryStatus {
+    /// Says in a sentence whether the target is a complete time.
+    pub fn kind_of_target(&self) -> Option<&'static str> {
+        Some(match self.target_is_complete? {
+            true => "The target was recorded as a complete time.",
+            false => "The target is not a complete time, or has expired as one.",
+        })
+    }
+
     /// The complete time, if the restored state is another one whose files may be incomplete.
     pub fn offered_time(&self) -> Option<CompleteTime> {
         let complete = self.complete?;
         let has_lost = self.blocks.map(|own| own.files_with_lost_blocks + own.suspect_files > 0);
         let is_offered = match self.target_time_ms {
+            Some(_) if self.target_is_complete == Some(false) => true,
             // The resource shows the time without its fraction.
             Some(target) => has_lost? && target / 1000 != complete.time_ms / 1000,
             // The ends of open files are from different moments.
@@ -174,6 +183,20 @@ mod tests {
         assert_eq!(status.awaited().unwrap(), "3 files");
         (status.waits_for, status.waiting_files) = (Some("uploads".into()), vec!["/a\n".into()]);
         assert_eq!(status.awaited().unwrap(), r#"uploads ("/a\n" and 2 more)"#);
+    }
+
+    #[test]
+    fn a_target_that_is_no_complete_time_says_so_and_gets_an_offer_without_any_known_loss() {
+        for is_complete in [false, true] {
+            let status = json!({
+                "state": "Finished", "complete": TIME, "blocks": RestoredBlocks::default(),
+                "targetTimeMs": 500, "targetIsComplete": is_complete,
+                "progress": { "rowsDone": 1, "rowsTotal": 1, "percent": 100, "rowsPerSecond": 0 },
+            });
+            let status = serde_json::from_value::<RecoveryStatus>(status).unwrap();
+            assert_eq!(status.kind_of_target().unwrap().contains("is not"), !is_complete);
+            assert_eq!(status.offer().is_none(), is_complete);
+        }
     }
 
     #[test]

@@ -120,6 +120,10 @@ fn recovery_status(
             .and_then(|restore| restore.ended_ms.filter(|_| !restore.is_resumed())),
         target_time_ms: target.filter(|target| !target.is_repeated).map(|target| target.time_ms),
         target_applied_before: target.is_some_and(|target| target.is_repeated),
+        target_is_complete: target
+            .filter(|target| !target.is_repeated)
+            .and(plan)
+            .map(|plan| plan.point.is_some()),
         complete: plan.and_then(|plan| plan.latest_point).map(|point| point.time()),
         blocks: blocks.filter(|_| state == RecoveryState::Finished),
         settings_differences,

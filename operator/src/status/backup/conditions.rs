@@ -372,17 +372,19 @@ fn no_recovery(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Co
 
 fn finished(reported: &ReportedBackup<'_>) -> ConditionValue {
     let message =
-        format!("FINISH: The namespace is identical to the backup.{}", skipped_target(reported));
+        format!("FINISH: The namespace is identical to the backup.{}", about_target(reported));
     ConditionValue::new(true, "Finished", message)
 }
 
-/// Says that the restore did not go back to the target time, after a space.
-fn skipped_target(reported: &ReportedBackup<'_>) -> &'static str {
+/// Says what the restore has made of the target time, after a space.
+fn about_target(reported: &ReportedBackup<'_>) -> String {
     if reported.recovery().is_some_and(|recovery| recovery.target_applied_before) {
         " The targetTime was applied before, so this is the latest state. To go back again, write \
          the time in another way in a new cluster."
+            .to_owned()
     } else {
-        ""
+        let kind = reported.recovery().and_then(RecoveryStatus::kind_of_target);
+        kind.map(|kind| format!(" {kind}")).unwrap_or_default()
     }
 }
 
@@ -423,7 +425,7 @@ fn read_only(reported: &ReportedBackup<'_>, inputs: ConditionInputs<'_>) -> Cond
                 "The restore has finished. Writes fail with error 25021 until {}.mode is \
                  AsyncUpload or Disabled.{}{}{names}{offer}{}",
                 inputs.backup.form,
-                skipped_target(reported),
+                about_target(reported),
                 cost_of_opening(blocks, inputs),
                 differing_settings(reported)
             );

@@ -161,6 +161,7 @@ pub fn recovery(
         finished_ms,
         target_time_ms: _,
         target_applied_before: _,
+        target_is_complete: _,
         complete: _,
         blocks: _,
         incomplete_files: _,
