@@ -384,7 +384,16 @@ impl Backend for RaftBackend {
     }
 
     async fn commit_recovery(&self, block: Block) -> Result<(), FsError> {
-        self.propose(Op::Blocks(BlockOp::CommitRecovery(block))).await
+        let cut = self.node.view(|view| {
+            let stored = view.block_by_id(block.id).ok()??;
+            let bytes = stored.block.cut_by_recovery(block.length);
+            (bytes > 0).then(|| (bytes, view.visible_path(stored.file).ok().flatten()))
+        });
+        self.propose(Op::Blocks(BlockOp::CommitRecovery(block))).await?;
+        if let Ok(Some((bytes, path))) = cut {
+            tracing::warn!(%block, ?path, bytes, "a file was closed below its flushed length");
+        }
+        Ok(())
     }
 
     async fn set_safe_mode(&self, action: SafeMode) -> Result<(), FsError> {

@@ -221,9 +221,14 @@ fn participants(
     if round.awaits_reports && !is_complete {
         return Vec::new();
     }
-    let reported = rules::recoverable(block, holders);
+    let mut reported = rules::recoverable(block, holders);
     // A DataNode that has restarted may have lost flushed data, which an absent one may still have.
     let is_intact = |holder: &&Holder| holder.replica.state != ReplicaState::WaitingForRecovery;
+    // DataNodes agree on the shortest replica, so one that lacks measured bytes stays out.
+    let has_flushed = |own: &&Holder| is_intact(own) || own.replica.length >= stored.extent();
+    if reported.iter().any(has_flushed) {
+        reported.retain(has_flushed);
+    }
     let may_return = |target: &Target| match datanode(target) {
         Some(datanode) => datanode.is_live(now) && datanode.is_stale(now) && !holders.is_empty(),
         None => state.expects_datanodes(now),

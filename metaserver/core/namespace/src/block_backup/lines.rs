@@ -97,6 +97,11 @@ impl FileBlock {
         self.flushed().max(if self.has_targets() { marked } else { self.block.length })
     }
 
+    /// The bytes of [`Self::extent`] that are gone if a recovery finds only `length` bytes.
+    pub fn cut_by_recovery(&self, length: u64) -> u64 {
+        self.extent().saturating_sub(length.max(self.stored_length()))
+    }
+
     /// What a restore of this row needs. An unfinished copy needs only its source.
     pub fn prefix(&self) -> Prefix {
         let length = if self.copy_of().is_some() { 0 } else { self.extent() };

@@ -311,3 +311,26 @@ fn a_replica_that_was_cut_back_extends_no_mark() {
     store.run(&mut cluster, 60);
     assert_eq!(saved(&cluster, &store, id), cluster.written[&id].slice(..200));
 }
+
+#[test]
+fn a_replica_that_has_lost_measured_bytes_in_a_restart_does_not_cut_the_others() {
+    let (mut cluster, mut store) = (Cluster::new(2), Store::default());
+    cluster.write(1, &[0], false);
+    enable(&mut cluster);
+    store.run(&mut cluster, 5);
+    let id = cluster.begin(2, &[0, 1]);
+    let open = row(&cluster, id);
+    cluster.send(Block { length: 100, ..open.block }, &[0, 1], ReplicaState::BeingWritten);
+    let flushed = Prefix { length: 100, ..open.prefix() };
+    cluster.manage(BlockOp::Backup(BlockBackupOp::RecordFlushed(vec![flushed])));
+    cluster.datanodes[1].disk.get_mut(&id).unwrap().length = 60;
+    for datanode in &mut cluster.datanodes {
+        datanode.kill();
+        datanode.is_down = false;
+    }
+    cluster.run(10);
+    assert_eq!([60, 100].map(|length| row(&cluster, id).cut_by_recovery(length)), [40, 0]);
+    cluster.mutate(Mutation::RecoverLease { path: path(id), holder: "other".into() }).unwrap();
+    cluster.run(20);
+    assert_eq!((row(&cluster, id).is_finished(), row(&cluster, id).block.length), (true, 100));
+}
