@@ -18,7 +18,7 @@ use crate::wishes::{load, set, settings};
 const BUCKET: &str = "s3://b/p";
 const TABLE: &str = "tablestore://i/p?endpoint=http://127.0.0.1:1";
 
-fn at(url: &str, mode: BackupMode, blocks: Option<BlockBackupSettings>) -> Settings {
+pub fn at(url: &str, mode: BackupMode, blocks: Option<BlockBackupSettings>) -> Settings {
     let BackupUrl { location, prefix } = url.parse().unwrap();
     let plain = BackupSettings::new(mode, location, prefix.unwrap());
     let mut settings = Settings::default();

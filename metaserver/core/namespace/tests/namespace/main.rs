@@ -3,6 +3,7 @@
 
 mod adoption;
 mod attributes;
+mod backup_moves;
 mod blocks;
 mod check;
 mod differences;
