@@ -24,6 +24,8 @@ pub struct Losses {
     pub next: Option<u64>,
     /// What the leader waits for before it knows all losses.
     pub waits_for: Option<String>,
+    /// The path of a search does not exist. Deleted files and snapshots may still match it.
+    pub is_path_absent: bool,
 }
 
 /// What a file lacks under one of its paths.

@@ -230,6 +230,10 @@ fn format_recovery(recovery: &RecoveryStatus) -> String {
         out.push_str("Settings: as in the backup\n");
     }
     for SettingDifference { name, in_backup, in_cluster } in settings_differences.iter().flatten() {
+        if name == "backup.blocks.evictionDelaySeconds" && in_cluster.contains("paused") {
+            out.push_str("Tiering is paused: no replica is evicted until tiering is stated\n");
+            continue;
+        }
         let _ =
             writeln!(out, "Setting {name} differs: {in_cluster} here, {in_backup} in the backup");
     }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, bail};
-use metafs_admin_api::{Client, FileLoss, LossRequest, LossState};
+use anyhow::{anyhow, bail};
+use metafs_admin_api::{Client, ClientError, FileLoss, LossRequest, LossState};
 use serde_json::json;
 
 use crate::cluster_client::ClusterClient;
@@ -43,6 +43,8 @@ struct Report {
     accepted_before: u64,
     obstacles: BTreeSet<String>,
     waits_for: Option<String>,
+    /// The given path, if it does not exist.
+    absent_path: Option<String>,
 }
 
 pub async fn run(cluster: &ClusterClient, args: Args, output: Output) -> anyhow::Result<String> {
@@ -60,6 +62,13 @@ pub async fn run(cluster: &ClusterClient, args: Args, output: Output) -> anyhow:
     result.map(|()| text)
 }
 
+fn explain(error: ClientError) -> anyhow::Error {
+    let is_old =
+        error.api_error().is_some_and(|own| own.message.contains("no such method and path"));
+    let hint = if is_old { ", which leaders list from version 0.4.0 on" } else { "" };
+    anyhow!("cannot get the losses{hint}: {error}")
+}
+
 impl Report {
     async fn collect(
         &mut self,
@@ -73,11 +82,13 @@ impl Report {
             cursor: Some(u64::MAX),
             give_up_store: args.give_up_store,
         };
-        let (start, failed) =
-            (Instant::now(), "cannot get the losses, which leaders list from version 0.4.0 on");
-        while let Some(wait) = leader.losses(&request, false).await.context(failed)?.waits_for
-            && start.elapsed() < CHECK_TIMEOUT
-        {
+        let start = Instant::now();
+        loop {
+            let first = leader.losses(&request, false).await.map_err(explain)?;
+            self.absent_path = args.path.clone().filter(|_| first.is_path_absent);
+            let Some(wait) = first.waits_for.filter(|_| start.elapsed() < CHECK_TIMEOUT) else {
+                break;
+            };
             progress.set(format!("waiting, because {wait}"));
             tokio::time::sleep(Duration::from_millis(500)).await;
         }
@@ -119,7 +130,12 @@ impl Report {
             Some(wait) if self.lost + self.accepted == 0 => {
                 bail!("losses may not show, because {wait}")
             }
-            _ => Ok(()),
+            _ => match &self.absent_path {
+                Some(path) if self.lost + self.accepted + self.accepted_before == 0 => {
+                    bail!("{} does not exist, and no known loss has that path", visible(path))
+                }
+                _ => Ok(()),
+            },
         }
     }
 

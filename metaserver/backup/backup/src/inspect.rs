@@ -67,8 +67,8 @@ pub fn outline<'a>(
     Box::pin(async move { Ok(find_meta(store, retrier).await?.as_ref().map(outline_of)) })
 }
 
-/// For how long after its last write a backup would keep its history, with the `stated` retention
-/// and that of `replaced` backups.
+/// For how long after its last write a backup would keep its history or a replaced backup, with the
+/// `stated` retention and that of `replaced` backups.
 ///
 /// # Errors
 /// If the metadata row is damaged.
@@ -83,6 +83,8 @@ pub fn kept_history<'a>(
         let owner = meta.owner.cluster.clone();
         meta.set_retentions(&owner, stated, replaced);
         let rests = meta.history.periods.iter().map(|own| own.keep_ms.saturating_sub(own.age_ms));
+        let keep_ms = crate::meta::millis(replaced).max(meta.safeguards.replaced_keep_ms);
+        let rests = rests.chain(meta.replaced.iter().map(|own| keep_ms.saturating_sub(own.age_ms)));
         Ok(Duration::from_millis(rests.fold(meta.history.retention_ms, u64::max)))
     })
 }

@@ -378,3 +378,28 @@ async fn an_inventory_reports_only_what_a_restore_cannot_read_and_was_not_report
         assert_eq!((all.tally.skipped, Vec::from_iter(all.tally.lost)), (1, lost));
     }
 }
+
+#[tokio::test]
+async fn no_former_store_hides_damage_and_nothing_stands_in_for_the_latest_state() {
+    use metafs_backup::verify::marks::{LATEST, MarkedBlock, Summary};
+
+    let (store, mut former, original) = (Store::new(), Store::new(), Store::new());
+    former.eras.all[0].name = 9;
+    let mut adopted = original.eras.all[0].clone();
+    adopted.move_to(store.eras.all[0].homes().remove(0), false);
+    let eras = vec![vec![adopted, former.eras.all[0].clone()]];
+    let mut summary = Summary { eras, ..Summary::default() };
+    (summary.objects.place, summary.objects.eras) = (store.eras.all[0].place.clone(), vec![10]);
+    let mut all = crate::inventory::Comparison::new(store.buckets.clone(), &summary, None);
+    store.put(3, 20).await;
+    let lost = [(1, LATEST), (2, 50), (3, LATEST)];
+    for (id, until_ms) in lost {
+        former.put(id, 10).await;
+        let row = original.put(id, 10).await;
+        all.compare(MarkedBlock { row, period: 0, until_ms, is_promised: false }, true)
+            .await
+            .unwrap();
+    }
+    all.settle(0).await.unwrap();
+    assert_eq!(Vec::from_iter(all.tally.lost), lost);
+}

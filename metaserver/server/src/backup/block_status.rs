@@ -86,13 +86,16 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
     let GarbageReport { counts, error, .. } = shared.garbage.lock().clone();
     let home = shared.home.lock().clone();
     verification.error = verification.error.or(home.error);
+    let is_uncounted =
+        recorded.is_enabled && recorded.eras.foreign().next().is_some() && home.leftovers.is_none();
+    let leftovers = home.leftovers.unwrap_or_default();
     let status = BlockBackupStatus {
         backup_move: super::move_status::move_status(server, node),
         former_eras: super::move_status::former_eras(&recorded.eras),
         complete: super::complete_status::complete_status(server, node),
         location_owner: home.original,
-        former_bytes: home.leftovers.bytes,
-        former_directories: home.leftovers.directories.into_iter().take(MAX_DIRECTORIES).collect(),
+        former_bytes: leftovers.bytes,
+        former_directories: leftovers.directories.into_iter().take(MAX_DIRECTORIES).collect(),
         garbage_kept_by: if counts.objects > 0 {
             garbage_kept_by(server, node)
         } else {
@@ -106,7 +109,12 @@ pub(super) fn block_status(server: &ServerState, node: &Replica) -> Option<Block
         deletion_problem: error.map(|error| describe(error, Instant::now())),
         ..combine(&recorded, report, verification, Instant::now())
     };
-    Some(with_findings(server, &recorded, status))
+    let mut status = with_findings(server, &recorded, status);
+    if is_uncounted && status.backup_move.is_some() {
+        // The sum would lack the former stores.
+        status.stored_bytes = None;
+    }
+    Some(status)
 }
 
 /// It must read the findings last, or it could miss the damage that a verification has repaired.

@@ -8,6 +8,8 @@ use crate::replica::Replica;
 use crate::state::ServerState;
 
 pub(crate) const OBJECTS_DAMAGED: &str = "objects of blocks are missing or damaged";
+/// Shown for a withdrawal that has outlasted the known damage.
+const EARLIER_DAMAGE: &str = "damage was found earlier, and the next time is not recorded yet";
 
 /// Whether the cluster should have a complete time.
 pub(crate) fn is_expected(node: &Replica) -> bool {
@@ -42,7 +44,8 @@ pub(super) fn complete_status(server: &ServerState, node: &Replica) -> Option<Co
         return None;
     }
     let interval = node.view(|view| view.open_files_interval()).flatten().ok()?;
-    let damage = known_damage(server).or(server.backup().points.withdrawal());
+    let known = known_damage(server);
+    let damage = known.or(server.backup().points.withdrawal());
     let upload = server.backup().upload().unwrap_or_default();
     let latest = upload.complete.filter(|_| damage.is_none());
     let awaited = server.block_backup().complete.lock().clone();
@@ -52,11 +55,15 @@ pub(super) fn complete_status(server: &ServerState, node: &Replica) -> Option<Co
         Some(latest) => cluster_ms(server, node).abs_diff(latest.time_ms),
         None => awaited.lacking_since.map_or(0, |since| since.elapsed().as_millis() as u64),
     };
+    let withdrawn = damage.or(upload.withdrawn.as_deref()).map(|why| {
+        let is_over = known.is_none() && [OBJECTS_DAMAGED, NAMESPACE_DAMAGED].contains(&why);
+        String::from(if is_over { EARLIER_DAMAGE } else { why })
+    });
     Some(CompleteStatus {
         latest,
         age_ms,
         interval_seconds: interval.map(|interval| interval.as_secs() as u32),
-        withdrawn: damage.map(str::to_owned).or(upload.withdrawn),
+        withdrawn,
         waits_for: awaited.waits_for.map(str::to_owned),
         waiting_files: awaited.files,
         waiting_file_count: awaited.file_count,

@@ -98,7 +98,8 @@ pub(crate) struct HomeReport {
     pub original: Option<String>,
     /// With the time of the first one.
     pub error: Option<(StoreError, Instant)>,
-    pub leftovers: Leftovers,
+    /// `None`: they are not counted yet.
+    pub leftovers: Option<Leftovers>,
 }
 
 impl HomeReport {

@@ -142,6 +142,15 @@ fn report(
         (false, true) => "No objects of blocks were checked.\n",
         (false, false) => "",
     };
+    if blocks.borrowed_blocks > 0 {
+        let borrowed = counted(blocks.borrowed_blocks, "block");
+        eprintln!(
+            "warning: the backup still needs another backup or a former store for {borrowed}."
+        );
+    }
+    if blocks.complete.as_ref().is_some_and(|own| own.withdrawn.is_some()) {
+        eprintln!("warning: the complete time stays withdrawn until the next one is recorded.");
+    }
     let value = json!({ "intact": true, "blocksVerified": has_verified });
     output.show(&value, format!("The backup is intact.\n{objects}"))
 }

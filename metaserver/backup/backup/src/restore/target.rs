@@ -1,11 +1,16 @@
 //! Chooses what a restore to a time loads.
 
+use futures::StreamExt as _;
+use metafs_namespace::block_backup::Era;
+use metafs_namespace::keys::{self, ERAS_KEY};
+use metafs_namespace::settings::{BackupMode, BackupSettings};
 use metafs_types::{RestoreWindow, moment};
 use tokio::sync::watch;
 
 use crate::doubtful_times;
 use crate::frame::DamagedRow;
 use crate::meta::{Cluster, Meta, Point, Target};
+use crate::read;
 use crate::retry::Retrier;
 use crate::status::RestoreStatus;
 use crate::store::Store;
@@ -46,6 +51,21 @@ fn find_point(
             Ok(time_ms.and_then(|time_ms| meta.points.at(time_ms)).filter(is_kept))
         }
     }
+}
+
+/// The backup that the cluster had before this one, if the first rows of the base backup tell.
+async fn former_backup(store: &dyn Store, retrier: &Retrier, meta: &Meta) -> Option<String> {
+    let ((base, chain), present) = (meta.backup()?, &meta.blocks.as_ref()?.backup);
+    let mut segments = read::base(store, retrier, base, 0, 1).boxed();
+    let rows = segments.next().await?.ok()?;
+    let row = rows.iter().find(|row| row.key == ERAS_KEY)?;
+    let eras: Vec<Era> = keys::decode(&row.key, row.value.as_deref()?).ok()?;
+    let era = eras.iter().rfind(|era| era.cluster == chain.cluster.id && era.backup != *present)?;
+    if era.place.identity().as_ref() != Some(&era.backup) {
+        return Some(era.backup.clone());
+    }
+    let (location, prefix) = (era.place.location().ok()?, era.place.prefix.clone());
+    BackupSettings::new(BackupMode::Disabled, location, prefix).url().map(|url| url.to_string())
 }
 
 /// Whether `text` is left over in the manifest of a cluster that went back, and was opened.
@@ -103,7 +123,16 @@ pub async fn choose(
     // A point names its batch, so neither the window nor a wrong clock matters.
     let (complete, resolved) = match found {
         Ok(point) => (point, resolved),
-        Err(reason) => (None, Some(Err(reason))),
+        Err(mut reason) => {
+            if planned.is_none()
+                && let Some(url) = former_backup(store, retrier, meta).await
+            {
+                reason += &format!(
+                    ". The backup was moved from {url}, which may still have a complete time"
+                );
+            }
+            (None, Some(Err(reason)))
+        }
     };
     status.send_modify(|status| {
         // An earlier time is still restored, as the way around damage. Its losses are counted.

@@ -51,14 +51,24 @@ pub(crate) struct Comparison {
 
 impl Comparison {
     /// `place` replaces the recorded one, so that no original hides what its copy lacks.
+    /// Likewise, no object of a former store stands in for another one.
     pub fn new(buckets: Arc<Buckets>, summary: &Summary, place: Option<&BlockPlace>) -> Self {
         let recorded = &summary.objects.place;
         let place = place.unwrap_or(recorded);
         let locate = |all: Vec<Era>| {
             let mut eras = Eras::new(all, None);
             eras.configured = Some(place.clone());
-            for era in eras.all.iter_mut().filter(|era| era.place.is_same(recorded)) {
-                era.place = place.clone();
+            for era in &mut eras.all {
+                let is_own = summary.objects.eras.contains(&era.name);
+                if is_own || era.place.is_same(recorded) {
+                    era.place = place.clone();
+                }
+                if is_own {
+                    era.former.clear();
+                } else {
+                    // No line is looked for there, so only what a mark names is read.
+                    era.last_stamp = Some(0);
+                }
             }
             eras
         };
@@ -113,7 +123,6 @@ impl Comparison {
             if !self.newer.pieces.insert((era, piece)) {
                 continue;
             }
-            self.tally.objects += 1;
             let listings = match self.listings.entry(era) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(free) => {
@@ -121,7 +130,9 @@ impl Comparison {
                     free.insert(shelves.into_iter().map(Listing::new).collect())
                 }
             };
-            match find(listings, id, piece).await? {
+            let found = find(listings, id, piece).await?;
+            self.tally.objects += u64::from(found.is_some());
+            match found {
                 Some(shelf) if reads || self.newer.was_damaged => {
                     self.tally.read_objects += 1;
                     self.tally.read_bytes += piece.length();
@@ -134,7 +145,12 @@ impl Comparison {
         if is_listed && objects.is_empty() {
             return Ok(());
         }
-        let (lookup, valid) = (Lookup::of(&row, false).up_to(list.valid), list.valid);
+        let valid = list.valid;
+        let mut lookup = Lookup::of(&row, until_ms == LATEST).up_to(valid);
+        if let Some(marked) = &mut lookup.marked {
+            // Nothing stands in for a mark of the latest state, even if it is flagged.
+            marked.damaged_from = None;
+        }
         let finder =
             Finder::new(self.buckets.clone(), self.eras[period].clone(), lookup, RETRY_TIME);
         self.reads.spawn(async move {
@@ -180,7 +196,7 @@ async fn read_all(objects: Vec<(Object, u64)>) -> Result<(), ObjectError> {
     Ok(())
 }
 
-/// Reads a block as a restored cluster would, for which other pieces may stand in.
+/// Reads a block as a restored cluster would, with the stand-ins that its lookup allows.
 async fn readable_bytes(finder: Finder) -> Result<u64, StoreError> {
     let read = async { Contents::open(finder).await?.verify().await };
     match read.await {

@@ -44,7 +44,7 @@ pub enum InventoryError {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// Objects that were looked for, and those of them that were read.
+    /// Objects that were found, and those of them that were read.
     pub objects: u64,
     pub read_objects: u64,
     pub read_bytes: u64,

@@ -14,7 +14,7 @@ use metafs_datanodes::losses::Obstacle;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::LOSSES;
 use metafs_namespace::losses::Acceptance;
-use metafs_namespace::{Action, Op, Rows, RowsError, View, path};
+use metafs_namespace::{Action, Caller, Op, Rows, RowsError, View, path};
 
 pub use self::last_blocks::{give_up, lost_ends};
 use self::listing::{Entry, Selection};
@@ -38,8 +38,11 @@ pub async fn search(
     if let Some(wait) = await_manager(&admin).await? {
         return Ok(Json(Losses { waits_for: Some(wait.into()), ..Losses::default() }));
     }
+    let caller = Caller { user: String::new(), groups: Vec::new(), superuser: true };
+    let is_absent = read(&admin, |view| Ok(matches!(view.find(&caller, &selection.top), Ok(None))));
+    let is_path_absent = is_absent.await?;
     let (entries, next) = scan(&admin, move |view, known| selection.page(view, known)).await?;
-    answer(&admin, entries, next)
+    Ok(Json(Losses { is_path_absent, ..answer(&admin, entries, next)?.0 }))
 }
 
 /// `POST /v1/losses/accept`.
@@ -84,7 +87,7 @@ fn answer(
     let is_comparing = is_probing || blocks.is_some_and(|own| own.counting);
     let waits_for = is_comparing.then(|| format!("{} in the store", Obstacle::Unchecked.text()));
     let files = entries.into_iter().flat_map(|entry| entry.paths).collect();
-    Ok(Json(Losses { files, next, waits_for }))
+    Ok(Json(Losses { files, next, waits_for, is_path_absent: false }))
 }
 
 /// Before format 6, the plan may only cut.

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use metafs_backup::{Contents, Random, StoreError, StoreErrorKind, kept_history};
 use metafs_backup_stores::{borrowed_note, delete_era, era_path};
 use metafs_block_store::homes::compare;
@@ -173,13 +173,6 @@ impl Move<'_> {
         }
         let is_present = self.is_present(&access, left).await?;
         if !is_present {
-            if let Some((replaced, _)) = contents.replaced.first() {
-                bail!(
-                    "it keeps the replaced backup of the cluster {}, which only `metactl backup \
-                     delete` deletes",
-                    replaced.summary.cluster_id
-                );
-            }
             let replaced = Duration::from_secs(3600) * self.backup.replaced_backup_retention_hours;
             let kept =
                 kept_history(store.rows(), &access.retrier, self.backup.retention(), replaced);
@@ -195,7 +188,7 @@ impl Move<'_> {
         ensure!(
             kept.is_zero() || now_ms >= end_ms,
             "it has the history from before the move, which is kept for {:.2} more hours. Repeat \
-             the command then, or lower retentionHours",
+             the command then, or lower retentionHours and replacedBackupRetentionHours",
             end_ms.saturating_sub(now_ms) as f64 / 3_600_000.0
         );
         Ok(())

@@ -22,6 +22,7 @@ const NOTE_TIME: Duration = Duration::from_secs(5);
 impl Move<'_> {
     pub(super) async fn complete(&self) -> anyhow::Result<()> {
         self.set_notes(true).await;
+        self.count_former().await;
         let index = self.verify().await?;
         self.count_former().await;
         self.set_notes(false).await;

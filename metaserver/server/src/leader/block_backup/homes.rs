@@ -1,6 +1,6 @@
 //! Examines the place of the blocks before the cluster opens an era there, and adopts what it has.
 //!
-//! Afterwards, each verification is followed by a count of the objects that have stayed behind.
+//! Afterwards, and after each verification, it counts the objects that have stayed behind.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -160,11 +160,10 @@ async fn count_leftovers(member: &Member, eras: &Eras, cluster: &str) {
         let verified_ms = shared.verification.lock().verified_ms;
         if let Some(recorded) = member.server.backup().upload().and_then(|upload| upload.blocks)
             && eras.own().all(|era| recorded.eras.contains(&era.name))
-            && verified_ms.is_some()
-            && verified_ms != counted
+            && counted != Some(verified_ms)
         {
             let leftovers = count_former(&shared.buckets, eras, &recorded, cluster).await;
-            (published(member).leftovers, counted) = (leftovers, verified_ms);
+            (published(member).leftovers, counted) = (Some(leftovers), Some(verified_ms));
         }
         sleep(IDLE_PAUSE).await;
     }

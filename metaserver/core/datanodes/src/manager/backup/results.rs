@@ -173,6 +173,11 @@ impl Backup {
             self.repaired += u64::from(self.damaged.contains(id) && job.start == 0);
             self.uploaded = (self.uploaded.0 + 1, self.uploaded.1.saturating_add(job.bytes()));
         }
+        // With an object of another era, the block no longer counts as damaged when it is copied.
+        let is_replaced = marked.zip(found.as_ref()).is_some_and(|(old, new)| old.era != new.era);
+        if exists && is_check && is_replaced && !self.context.is_restored {
+            self.repaired += u64::from(self.damaged.contains(id));
+        }
         // An upload that keeps pieces has not read them.
         self.has_uncounted_checks |= job.start == 0 && self.doubted.remove(id);
         if !self.context.is_restored && damaged.is_some_and(|list| list.damaged_from.is_none()) {
