@@ -13,7 +13,7 @@ use super::{Scheduling, default_resources};
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct BlockBackup {
-    /// Whether the servers upload every finished block while the mode is AsyncUpload. Existing
+    /// Whether the servers upload the contents of files while the mode is AsyncUpload. Existing
     /// objects stay and are read in any case. To stop the uploads, set it to false: the operator
     /// keeps an enabled block backup that disappears from the resource, and a restored cluster
     /// inherits the one of its backup.

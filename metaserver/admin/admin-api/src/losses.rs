@@ -53,7 +53,7 @@ pub struct FileLoss {
 /// Whether a person has accepted a loss.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LossState {
-    /// Nobody has accepted it.
+    /// It is not accepted.
     #[default]
     Lost,
     /// This request has accepted it.

@@ -3,6 +3,7 @@
 use metafs_datanodes::losses::{LostFile, Obstacle, Premises};
 use metafs_namespace::Op;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::settings::DatanodeSettings;
 
 use super::marks::with_block;
 use super::{blocks, status, wipe};
@@ -83,7 +84,9 @@ fn a_restored_cluster_expects_former_datanodes_unless_only_empty_ones_have_come(
             wipe(&mut cluster);
         }
         restore(&mut cluster, &rows);
-        for (seconds, expects) in [(0, true), (5, keeps_disks), (DEAD_AFTER, false)] {
+        // A restored cluster has the default settings for DataNodes.
+        let dead_after = DatanodeSettings::default().dead_after_seconds;
+        for (seconds, expects) in [(0, true), (5, keeps_disks), (dead_after, false)] {
             cluster.run(seconds);
             assert_eq!(cluster.known().expects_former_datanodes(cluster.now), expects);
         }
