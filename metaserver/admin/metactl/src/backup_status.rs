@@ -329,6 +329,7 @@ pub async fn recovery(
             namespace.directories, namespace.files, namespace.bytes
         );
         if is_read_only && output == Output::Table {
+            out.extend(crate::restore::accepted_losses(cluster).await);
             out.push_str(
                 &crate::restore::offer(cluster, &status, &recovery).await.unwrap_or_default(),
             );

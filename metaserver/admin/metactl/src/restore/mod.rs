@@ -15,7 +15,7 @@ mod waits;
 use anyhow::ensure;
 use clap::{Args, Subcommand};
 
-pub use self::offer::offer;
+pub use self::offer::{accepted_losses, offer};
 use crate::backup::StoreOptions;
 use crate::cluster_client::ConnectionOptions;
 use crate::output::Output;

@@ -1,9 +1,23 @@
-//! Offers the complete time after a restore whose files may be incomplete.
+//! Advises after a restore whose files may be incomplete.
 
+use metafs_admin_api::{LossRequest, LossState};
 use metafs_namespace::Settings;
 use metafs_types::{RecoveryStatus, Status, moment};
 
 use crate::cluster_client::ClusterClient;
+
+const MOVED: &str = "This backup has no complete time, but the location from which it was moved \
+                     may have one. Run `metactl backup list FORMER_URL` before you open the cluster.\n";
+
+/// Names a file whose loss was accepted before the restore, as no count includes such files.
+pub async fn accepted_losses(cluster: &ClusterClient) -> Option<String> {
+    let page = cluster.leader().await.ok()?.1.losses(&LossRequest::default(), false).await.ok()?;
+    let path = &page.files.iter().find(|loss| loss.state == LossState::AcceptedBefore)?.path;
+    Some(format!(
+        "Losses that were accepted earlier are not counted, such as that of {path:?}. \
+         `metactl losses --all` lists them.\n"
+    ))
+}
 
 /// The last lines of `metactl recovery` for a cluster that is still read-only.
 pub async fn offer(
@@ -11,7 +25,11 @@ pub async fn offer(
     status: &Status,
     restore: &RecoveryStatus,
 ) -> Option<String> {
-    let (text, complete) = restore.offer().zip(restore.offered_time())?;
+    let Some((text, complete)) = restore.offer().zip(restore.offered_time()) else {
+        let was_moved = !status.backup.as_ref()?.blocks.as_ref()?.former_eras.is_empty();
+        let has_lost = restore.blocks?.files_with_lost_blocks > 0;
+        return (was_moved && has_lost && restore.complete.is_none()).then(|| MOVED.to_owned());
+    };
     let settings = async { cluster.leader().await.ok()?.1.settings().await.ok() }.await;
     let members = Vec::from_iter(status.members.values().map(|own| own.member.admin.as_str()));
     Some(format!("{text}\n{}", command(&settings.unwrap_or_default(), &members, complete.time_ms)))
