@@ -377,7 +377,7 @@ suites:
     needs: [10-install]
     run: e2e/k8s/54-large-file.sh
   - name: 55-datanodes
-    about: DataNodes leave and restart; a restore from S3
+    about: DataNodes leave and restart; a restore from S3; a move of the backup
     tier: full
     lane: data
     needs: [10-install]

@@ -88,11 +88,22 @@ replica_count() {
   in_namespace exec "$NAME-datanode-0" -- ls -R /disks/0/hdfs |
     awk '/\.meta$/ { n++ } END { print n + 0 }'
 }
+# shows_complete_time SINCE: in seconds since the epoch.
+shows_complete_time() {
+  mdc_field .status.backup.blocks.complete | jq -en --argjson since "$1" 'input
+    | (.message | startswith("all files can be restored as of "))
+      and (.time[:19] + "Z" | fromdate) >= $since'
+}
+# The three files have 34.3 MB. The estimate can be off by half of the uploads during its listing.
+shows_stored_bytes() {
+  mdc_field .status.backup.blocks.storedBytes | jq -en 'input | . > 17e6 and . < 53e6'
+}
 make_cold() {
   in_client hadoop org.apache.hadoop.hdfs.tools.StoragePolicyAdmin \
     -setStoragePolicy -path "$1" -policy COLD
 }
 
+before_last_write=$EPOCHSECONDS
 must "a file of six bytes is written" write_small_file
 replicas=$(replica_count)
 check "the DataNode has the blocks" at_least "$replicas" 5
@@ -106,6 +117,9 @@ replicas=$((replicas - 4))
 check "its four blocks leave the DataNode" \
   or_status wait_for 120 "the eviction" prints "$replicas" replica_count
 check "the backup cannot be switched off" fails_with leaveStore declare_backup 1 'mode: Disabled'
+check "the resource shows the complete time" \
+  or_status wait_for 60 "the complete time" shows_complete_time "$before_last_write"
+check "it shows the stored bytes" or_status wait_for 90 "the stored bytes" shows_stored_bytes
 log "status.backup.blocks: $(mdc_field .status.backup.blocks)"
 must "the cluster is deleted with every volume" delete_everything
 

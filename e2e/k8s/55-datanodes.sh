@@ -2,7 +2,8 @@
 # Keeps a large file while DataNodes leave and restart, and servers come and go. The file is deleted
 # and undeleted, and the cluster is restored from S3 to the second before a mistake. Each block has
 # one replica, so the loss of any volume shows. At the end, with two replicas, a DataNode loses its
-# disks, and the other one is evicted without its disks.
+# disks, and the other one is evicted without its disks. Then the backup gets the blocks too, and
+# moves to another prefix.
 # With METAFS_FULL, the same manifest restores the cluster a second time.
 set -euo pipefail
 export METAFS_NAME=blocks
@@ -95,6 +96,22 @@ status_shows() { wait_for 120 "status.$1" prints "$2" mdc_field ".status.$1"; }
 # is_restorable TIME: such times sort as texts.
 is_restorable() { [[ $(mdc_field .status.backup.latestRestorableTime) > $1 ]]; }
 now() { date -u +%Y-%m-%dT%H:%M:%SZ; }
+# await_blocks FIELD TEXT: until this field of status.backup.blocks contains the text.
+await_blocks() {
+  wait_for 180 "$2" mentions "$2" mdc_field ".status.backup.blocks.$1" ||
+    { mdc_field .status && return 1; }
+}
+await_complete_backup() {
+  wait_condition BlocksBackedUp 180
+  await_blocks complete.message 'all files can be restored as of'
+}
+# moved_backup_is_intact: reads the new prefix, which must have at least the 30 blocks of the file.
+moved_backup_is_intact() {
+  local report
+  report=$(plugin backup verify --full)
+  contains "$report" 's3://backups/metafs/moved is intact'
+  at_least "$(awk '/^Objects of blocks:/ { print $6 }' <<<"$report")" 30
+}
 
 must "MinIO starts" start_minio
 must "a cluster with three DataNodes becomes ready" declare_cluster 3 4
@@ -153,4 +170,18 @@ check "a DataNode that loses its disks is replaced" lose_disks "$NAME-datanode-1
 check "an eviction that costs disks holds up the next one" \
   evict_without_disks "$NAME"-datanode-{0,1}
 check "the file outlasts these disks" large_file_is_intact /later/large
+
+# Any earlier, the block backup would have repaired a loss of replicas.
+must "the block backup is switched on" patch_cluster 'spec: {backup: {blocks: {enabled: true}}}'
+must "it has all files" await_complete_backup
+uids=$(pod_uids)
+must "the manifest names another prefix" patch_cluster 'spec: {backup: {prefix: metafs/moved}}'
+must "the move ends, and keeps the former backup" \
+  await_blocks backupMove 'complete and verified; not deleted yet: s3://backups/metafs/blocks'
+check "the blocks have the new prefix" \
+  status_shows backup.blocks.location s3://backups/metafs/moved/blocks
+check "the new backup has all files" await_complete_backup
+check "all its objects are intact" moved_backup_is_intact
+check "no server has restarted for the move" prints "$uids" pod_uids
+
 check "another DataNode joins with the discovery ConfigMap alone" datanode_joins_from_elsewhere
