@@ -61,7 +61,7 @@ impl Promises {
     /// All files, also those in snapshots.
     pub fn contents(&self) -> Contents {
         let live = self.files.iter().map(|(path, file)| (path.clone(), file.flushed.clone()));
-        live.chain(self.snapshots.values().flatten().cloned()).collect()
+        live.chain(self.snapshots.values().flat_map(Clone::clone)).collect()
     }
 
     /// What a restored cluster takes over. Its clients learn later where the open files end.
