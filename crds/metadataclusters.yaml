@@ -381,7 +381,7 @@ spec:
                         - container
                         type: object
                       enabled:
-                        description: 'Whether the servers upload every finished block while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource.'
+                        description: 'Whether the servers upload the contents of files while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource, and a restored cluster inherits the one of its backup.'
                         type: boolean
                       evictionDelaySeconds:
                         description: 'Seconds between a change of a storage policy and the eviction of replicas. Files that are written under the policy do not wait. Default: 300.'
@@ -406,7 +406,7 @@ spec:
                         - bucket
                         type: object
                       leaveStore:
-                        description: Confirms that the cluster may leave a store that can have the only copy of blocks. Its value must be status.backup.blocks.location. Without it, the uploads cannot end or move to another store while tiering is on or blocks are only in the store. Remove it afterwards.
+                        description: Confirms that the cluster may leave a store that can have the only copy of blocks. Its value must be status.backup.blocks.location. Without it, the uploads cannot end while tiering is on or blocks are only in the store. A move does not need it. Remove it afterwards.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -414,6 +414,12 @@ spec:
                         description: 'Limit for the block uploads of all servers together, in bytes per second. Default: no limit.'
                         format: int64
                         minimum: 262144
+                        type: integer
+                      openFilesIntervalSeconds:
+                        description: 'Seconds between two backups of the flushed bytes of open files; 0 switches them off. Each costs a request for every open file that has grown. Default: the last value that was set, also before a restore; or else 60, but 0 if the block backup began below format version 6.'
+                        format: int64
+                        maximum: 86400
+                        minimum: 0
                         type: integer
                       retentionHours:
                         description: 'Hours for which an object is kept after no file needs it any more. In any case, it is kept as long as a restore can need it. Default: the last value that was set, or else 24.'
@@ -452,7 +458,7 @@ spec:
                         - bucket
                         type: object
                       tiering:
-                        description: 'Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand where this applies. With false, the replicas are loaded back. Needs enabled. Default: false.'
+                        description: 'Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand where this applies. With false, the replicas are loaded back. Needs enabled. Default: false, but a restored cluster inherits tiering, and neither evicts nor loads until this is stated.'
                         type: boolean
                       workers:
                         description: 'Stateless pods that upload the blocks and serve them to clients, in the Deployment NAME-worker. Default: the servers do this work, as they do while no worker is ready.'
@@ -1224,7 +1230,7 @@ spec:
                         type: string
                     type: object
                   prefix:
-                    description: First part of the names of the backup's objects or table, such as metafs/warehouse. A restore needs the value of the lost cluster, so choose one and note it. The default contains the uid of the first resource on the volumes; status.backup.prefix shows it. Prefix and store can be changed only while the mode is Disabled.
+                    description: First part of the names of the backup's objects or table, such as metafs/warehouse. A restore needs the value of the lost cluster, so choose one and note it. The default contains the uid of the first resource on the volumes; status.backup.prefix shows it. With the mode AsyncUpload, a change of the prefix or the store moves the backup.
                     maxLength: 200
                     pattern: ^[-\w][-.\w]*(/[-\w][-.\w]*)*$
                     type: string
@@ -1303,7 +1309,7 @@ spec:
                     description: Take the backup over from the cluster that owns it, even if that cluster is alive. It then stops uploading. While false, this cluster waits until the owner is gone. A takeover does not permit to replace a backup; replaceBackupOf does. Set it back to false afterwards.
                     type: boolean
                   targetTime:
-                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. Default: the latest state.'
+                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The word "complete" means the latest time as of which all files can be restored. The cluster is read-only until the mode changes. The time applies once, so the field can stay. Default: the latest state.'
                     maxLength: 100
                     minLength: 1
                     type: string
@@ -1328,8 +1334,6 @@ spec:
                 - fieldPath: .prefix
                   message: 'spec.backup.prefix is part of a table''s name in Tablestore: use letters, digits and underscores, not beginning with a digit'
                   rule: '!has(self.tablestore) || !has(self.prefix) || self.prefix.matches(''^[A-Za-z_][A-Za-z0-9_]*$'')'
-                - message: 'the store can change only while spec.backup.mode is Disabled: set the mode to Disabled, change the store, and set the mode again; this starts a new backup'
-                  rule: '(!has(oldSelf.mode) || oldSelf.mode == ''Disabled'') || ((has(self.s3) && has(self.s3.bucket) ? self.s3.bucket : '''') == (has(oldSelf.s3) && has(oldSelf.s3.bucket) ? oldSelf.s3.bucket : '''') && (has(self.s3) && has(self.s3.endpoint) ? self.s3.endpoint : '''') == (has(oldSelf.s3) && has(oldSelf.s3.endpoint) ? oldSelf.s3.endpoint : '''') && (has(self.gcs) && has(self.gcs.bucket) ? self.gcs.bucket : '''') == (has(oldSelf.gcs) && has(oldSelf.gcs.bucket) ? oldSelf.gcs.bucket : '''') && (has(self.gcs) && has(self.gcs.endpoint) ? self.gcs.endpoint : '''') == (has(oldSelf.gcs) && has(oldSelf.gcs.endpoint) ? oldSelf.gcs.endpoint : '''') && (has(self.azure) && has(self.azure.account) ? self.azure.account : '''') == (has(oldSelf.azure) && has(oldSelf.azure.account) ? oldSelf.azure.account : '''') && (has(self.azure) && has(self.azure.container) ? self.azure.container : '''') == (has(oldSelf.azure) && has(oldSelf.azure.container) ? oldSelf.azure.container : '''') && (has(self.azure) && has(self.azure.endpoint) ? self.azure.endpoint : '''') == (has(oldSelf.azure) && has(oldSelf.azure.endpoint) ? oldSelf.azure.endpoint : '''') && (has(self.tablestore) && has(self.tablestore.instance) ? self.tablestore.instance : '''') == (has(oldSelf.tablestore) && has(oldSelf.tablestore.instance) ? oldSelf.tablestore.instance : '''') && (has(self.tablestore) && has(self.tablestore.endpoint) ? self.tablestore.endpoint : '''') == (has(oldSelf.tablestore) && has(oldSelf.tablestore.endpoint) ? oldSelf.tablestore.endpoint : ''''))'
                 - fieldPath: .onRecovered
                   message: 'spec.backup.onRecovered must be StayReadOnly with a targetTime: check the restored files, and then set the mode to AsyncUpload'
                   rule: '!has(self.targetTime) || !has(self.mode) || self.mode != ''Recovery'' || self.onRecovered == ''StayReadOnly'''
@@ -4316,7 +4320,7 @@ spec:
                         - container
                         type: object
                       enabled:
-                        description: 'Whether the servers upload every finished block while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource.'
+                        description: 'Whether the servers upload the contents of files while the mode is AsyncUpload. Existing objects stay and are read in any case. To stop the uploads, set it to false: the operator keeps an enabled block backup that disappears from the resource, and a restored cluster inherits the one of its backup.'
                         type: boolean
                       evictionDelaySeconds:
                         description: 'Seconds between a change of a storage policy and the eviction of replicas. Files that are written under the policy do not wait. Default: 300.'
@@ -4341,7 +4345,7 @@ spec:
                         - bucket
                         type: object
                       leaveStore:
-                        description: Confirms that the cluster may leave a store that can have the only copy of blocks. Its value must be status.backup.blocks.location. Without it, the uploads cannot end or move to another store while tiering is on or blocks are only in the store. Remove it afterwards.
+                        description: Confirms that the cluster may leave a store that can have the only copy of blocks. Its value must be status.backup.blocks.location. Without it, the uploads cannot end while tiering is on or blocks are only in the store. A move does not need it. Remove it afterwards.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -4349,6 +4353,12 @@ spec:
                         description: 'Limit for the block uploads of all servers together, in bytes per second. Default: no limit.'
                         format: int64
                         minimum: 262144
+                        type: integer
+                      openFilesIntervalSeconds:
+                        description: 'Seconds between two backups of the flushed bytes of open files; 0 switches them off. Each costs a request for every open file that has grown. Default: the last value that was set, also before a restore; or else 60, but 0 if the block backup began below format version 6.'
+                        format: int64
+                        maximum: 86400
+                        minimum: 0
                         type: integer
                       retentionHours:
                         description: 'Hours for which an object is kept after no file needs it any more. In any case, it is kept as long as a restore can need it. Default: the last value that was set, or else 24.'
@@ -4387,7 +4397,7 @@ spec:
                         - bucket
                         type: object
                       tiering:
-                        description: 'Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand where this applies. With false, the replicas are loaded back. Needs enabled. Default: false.'
+                        description: 'Whether storage policies free the disks of DataNodes: a stored block of a COLD file keeps no replica, and one of a WARM file keeps one. status.backup.blocks.tieredTrees shows beforehand where this applies. With false, the replicas are loaded back. Needs enabled. Default: false, but a restored cluster inherits tiering, and neither evicts nor loads until this is stated.'
                         type: boolean
                       workers:
                         description: 'Stateless pods that upload the blocks and serve them to clients, in the Deployment NAME-worker. Default: the servers do this work, as they do while no worker is ready.'
@@ -5150,7 +5160,7 @@ spec:
                     description: Take the backup over from the cluster that owns it, even if that cluster is alive. It then stops uploading. While false, this cluster waits until the owner is gone. A takeover does not permit to replace a backup; replaceBackupOf does. Set it back to false afterwards.
                     type: boolean
                   targetTime:
-                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The cluster is read-only until the mode changes. The time applies once, so the field can stay. Default: the latest state.'
+                    description: 'Time that a new cluster with the mode Recovery goes back to, such as "2026-03-01 14:29:59 +01:00" or "2h ago". The word "complete" means the latest time as of which all files can be restored. The cluster is read-only until the mode changes. The time applies once, so the field can stay. Default: the latest state.'
                     maxLength: 100
                     minLength: 1
                     type: string
@@ -7203,10 +7213,59 @@ spec:
                   blocks:
                     description: State of the block backup. The counts of blocks are absent while the leader checks all blocks, and keep their last values while no leader answers.
                     properties:
+                      backupMove:
+                        description: What a move of the backup waits for, or that it is complete, and the former locations. It stays until `kubectl metafs NAME backup move --delete-former` has deleted them.
+                        maxLength: 4096
+                        type: string
                       borrowedBlocks:
                         description: Number of waiting blocks that have an object only in another backup or in a former store.
                         format: int64
                         type: integer
+                      complete:
+                        description: The latest time as of which all files can be restored. It needs format version 6.
+                        properties:
+                          ageSeconds:
+                            description: Age in seconds of the complete time when the status was written. Absent without a leader.
+                            format: int64
+                            type: integer
+                          heldBlocks:
+                            description: Number of blocks of removed files that are held for the complete time.
+                            format: int64
+                            type: integer
+                          heldBytes:
+                            description: Size in bytes of the blocks that are held for the complete time.
+                            format: int64
+                            type: integer
+                          message:
+                            description: Says as of when all files can be restored, or why there is no such time.
+                            maxLength: 4096
+                            type: string
+                          openFilesIntervalSeconds:
+                            description: 'Seconds between two backups of the open files; 0: only closed files are backed up.'
+                            format: int64
+                            type: integer
+                          time:
+                            description: The complete time, as targetTime accepts it. Absent if there is none, or it is withdrawn.
+                            format: date-time
+                            type: string
+                          waitingFileCount:
+                            description: Number of all files for which the next complete time waits.
+                            format: int64
+                            type: integer
+                          waitingFiles:
+                            description: Up to 20 of the files for which the next complete time waits.
+                            items:
+                              maxLength: 4096
+                              type: string
+                            maxItems: 64
+                            type: array
+                          waitsFor:
+                            description: What the next complete time waits for.
+                            maxLength: 4096
+                            type: string
+                        required:
+                        - message
+                        type: object
                       damagedBlocks:
                         description: Number of blocks whose object is missing or changed, and is not replaced yet.
                         format: int64
@@ -7219,6 +7278,10 @@ spec:
                         description: 'State of a drain, during which clients cannot write. Draining: files are open, or uploads are pending. Drained: the backup contains the whole namespace and every byte of its files.'
                         maxLength: 4096
                         type: string
+                      drainWaitsFor:
+                        description: What the drain waits for, with the paths of some files.
+                        maxLength: 4096
+                        type: string
                       enabled:
                         description: Whether the servers upload blocks. If not, new contents on DataNodes are not backed up.
                         type: boolean
@@ -7226,10 +7289,18 @@ spec:
                         description: Number of blocks with replicas that their storage policy is about to evict.
                         format: int64
                         type: integer
+                      formerBytes:
+                        description: Size in bytes of the objects that a change of the store has left behind. They never expire.
+                        format: int64
+                        type: integer
                       garbageBytes:
                         description: Size in bytes of the objects that no file needs.
                         format: int64
                         type: integer
+                      garbageKeptBy:
+                        description: Why the objects that no file needs have not expired.
+                        maxLength: 4096
+                        type: string
                       garbageObjects:
                         description: Number of objects that no file needs. They are deleted after their retention.
                         format: int64
@@ -7255,13 +7326,21 @@ spec:
                         format: int64
                         type: integer
                       openFiles:
-                        description: Number of files that are open for writing. A block that is being written is not backed up.
+                        description: Number of files that are open for writing. Their newest bytes may not be backed up.
                         format: int64
                         type: integer
                       problem:
                         description: The current error of the store, of a transfer from or to a DataNode, or of a deletion.
                         maxLength: 4096
                         type: string
+                      runningCheck:
+                        description: The check that follows damage in the backup, or a requested full read, with its progress.
+                        maxLength: 4096
+                        type: string
+                      storedBytes:
+                        description: 'Approximate size in bytes of all that the stores hold for the cluster: the namespace, its history, the objects of blocks with their garbage, and what former stores still hold.'
+                        format: int64
+                        type: integer
                       tieredTreeCount:
                         description: Number of all files and directories on which the policy WARM or COLD is set.
                         format: int64
@@ -8325,13 +8404,16 @@ spec:
           message: 'spec.tablestore can be removed only while its mode is Disabled: set spec.tablestore.mode to Disabled first, or give spec.backup the same instance, endpoint and prefix'
           rule: 'has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || (!has(oldSelf.spec.tablestore.mode) || oldSelf.spec.tablestore.mode == ''Disabled'') || ((has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.instance) ? self.spec.tablestore.instance : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.instance) ? oldSelf.spec.tablestore.instance : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.endpoint) ? self.spec.tablestore.endpoint : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.endpoint) ? oldSelf.spec.tablestore.endpoint : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''')))'
         - fieldPath: .spec.tablestore
-          message: 'spec.tablestore.tablePrefix can change only while spec.tablestore.mode is Disabled, except from the default to the value of status.tablestore.tablePrefix: set the mode to Disabled, change the prefix, and set the mode again; this starts a new backup'
-          rule: '!has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || (!has(oldSelf.spec.tablestore.mode) || oldSelf.spec.tablestore.mode == ''Disabled'') || (has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : '''') == (has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : '''') || ((has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : '''') == '''' && ((has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : '''') == (has(self.status) && has(self.status.tablestore) && has(self.status.tablestore.tablePrefix) ? self.status.tablestore.tablePrefix : '''') || (has(self.status) && has(self.status.backup) && has(self.status.backup.blocks) && has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').endsWith(''/'' + (has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : '''') + ''/blocks'')))'
+          message: 'spec.tablestore.tablePrefix can change only while spec.tablestore.mode is Disabled, except from the default to the value of status.tablestore.tablePrefix: set the mode to Disabled, change the prefix, and set the mode again; this starts a new backup. From format version 6 on, a spec.backup that keeps the mode AsyncUpload can move to a stated store and prefix'
+          rule: '!has(self.spec.tablestore) || !has(oldSelf.spec.tablestore) || (!has(oldSelf.spec.tablestore.mode) || oldSelf.spec.tablestore.mode == ''Disabled'') || (has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : '''') == (has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : '''') || ((has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : '''') != '''' && ((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : '''') == ''AsyncUpload'' && (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''') == ''AsyncUpload'' && (has(self.status) && has(self.status.formatVersion) && has(self.status.formatVersion.current) ? self.status.formatVersion.current : 0) >= 6)) || ((has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : '''') == '''' && ((has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : '''') == (has(self.status) && has(self.status.tablestore) && has(self.status.tablestore.tablePrefix) ? self.status.tablestore.tablePrefix : '''') || (has(self.status) && has(self.status.backup) && has(self.status.backup.blocks) && has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').endsWith(''/'' + (has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : '''') + ''/blocks'')))'
         - fieldPath: .spec.backup
-          message: 'spec.backup.prefix can change only while spec.backup.mode is Disabled, except from the default to the value of status.backup.prefix: set the mode to Disabled, change the prefix, and set the mode again; this starts a new backup'
-          rule: '!has(self.spec.backup) || !has(oldSelf.spec.backup) || (!has(oldSelf.spec.backup.mode) || oldSelf.spec.backup.mode == ''Disabled'') || (has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''') == (has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''') || ((has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''') == '''' && ((has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''') == (has(self.status) && has(self.status.backup) && has(self.status.backup.prefix) ? self.status.backup.prefix : '''') || (has(self.status) && has(self.status.backup) && has(self.status.backup.blocks) && has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').endsWith(''/'' + (has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''') + ''/blocks'')))'
+          message: 'spec.backup.prefix can change only while spec.backup.mode is Disabled, except from the default to the value of status.backup.prefix: set the mode to Disabled, change the prefix, and set the mode again; this starts a new backup. From format version 6 on, a spec.backup that keeps the mode AsyncUpload can move to a stated store and prefix'
+          rule: '!has(self.spec.backup) || !has(oldSelf.spec.backup) || (!has(oldSelf.spec.backup.mode) || oldSelf.spec.backup.mode == ''Disabled'') || (has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''') == (has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''') || ((has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''') != '''' && ((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : '''') == ''AsyncUpload'' && (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''') == ''AsyncUpload'' && (has(self.status) && has(self.status.formatVersion) && has(self.status.formatVersion.current) ? self.status.formatVersion.current : 0) >= 6)) || ((has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''') == '''' && ((has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''') == (has(self.status) && has(self.status.backup) && has(self.status.backup.prefix) ? self.status.backup.prefix : '''') || (has(self.status) && has(self.status.backup) && has(self.status.backup.blocks) && has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').endsWith(''/'' + (has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''') + ''/blocks'')))'
+        - fieldPath: .spec.backup
+          message: 'the store can change only while spec.backup.mode is Disabled: set the mode to Disabled, change the store, and set the mode again; this starts a new backup. From format version 6 on, a spec.backup that keeps the mode AsyncUpload can move to a stated store and prefix'
+          rule: '!has(self.spec.backup) || !has(oldSelf.spec.backup) || (!has(oldSelf.spec.backup.mode) || oldSelf.spec.backup.mode == ''Disabled'') || ((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : '''') == ''AsyncUpload'' && (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''') == ''AsyncUpload'' && (has(self.status) && has(self.status.formatVersion) && has(self.status.formatVersion.current) ? self.status.formatVersion.current : 0) >= 6) || ((has(self.spec.backup.s3) && has(self.spec.backup.s3.bucket) ? self.spec.backup.s3.bucket : '''') == (has(oldSelf.spec.backup.s3) && has(oldSelf.spec.backup.s3.bucket) ? oldSelf.spec.backup.s3.bucket : '''') && (has(self.spec.backup.s3) && has(self.spec.backup.s3.endpoint) ? self.spec.backup.s3.endpoint : '''') == (has(oldSelf.spec.backup.s3) && has(oldSelf.spec.backup.s3.endpoint) ? oldSelf.spec.backup.s3.endpoint : '''') && (has(self.spec.backup.gcs) && has(self.spec.backup.gcs.bucket) ? self.spec.backup.gcs.bucket : '''') == (has(oldSelf.spec.backup.gcs) && has(oldSelf.spec.backup.gcs.bucket) ? oldSelf.spec.backup.gcs.bucket : '''') && (has(self.spec.backup.gcs) && has(self.spec.backup.gcs.endpoint) ? self.spec.backup.gcs.endpoint : '''') == (has(oldSelf.spec.backup.gcs) && has(oldSelf.spec.backup.gcs.endpoint) ? oldSelf.spec.backup.gcs.endpoint : '''') && (has(self.spec.backup.azure) && has(self.spec.backup.azure.account) ? self.spec.backup.azure.account : '''') == (has(oldSelf.spec.backup.azure) && has(oldSelf.spec.backup.azure.account) ? oldSelf.spec.backup.azure.account : '''') && (has(self.spec.backup.azure) && has(self.spec.backup.azure.container) ? self.spec.backup.azure.container : '''') == (has(oldSelf.spec.backup.azure) && has(oldSelf.spec.backup.azure.container) ? oldSelf.spec.backup.azure.container : '''') && (has(self.spec.backup.azure) && has(self.spec.backup.azure.endpoint) ? self.spec.backup.azure.endpoint : '''') == (has(oldSelf.spec.backup.azure) && has(oldSelf.spec.backup.azure.endpoint) ? oldSelf.spec.backup.azure.endpoint : '''') && (has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''') == (has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''') && (has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''') == (has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : ''''))'
         - message: 'the store may have the only copy of blocks, so the block backup cannot end or move: in spec.backup or spec.tablestore, set blocks.tiering to false and wait until status.backup.blocks.onlyInStore is 0, or confirm the change by setting blocks.leaveStore to the value of status.backup.blocks.location'
-          rule: '(has(self.status) && has(self.status.backup) && has(self.status.backup.blocks) && has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') == '''' || (!(has(self.status.backup.blocks.tiering) ? self.status.backup.blocks.tiering : false) && (has(self.status.backup.blocks.onlyInStore) ? self.status.backup.blocks.onlyInStore : 0) == 0) || (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.leaveStore) ? self.spec.backup.blocks.leaveStore : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.leaveStore) ? self.spec.tablestore.blocks.leaveStore : '''')) == (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') || (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.leaveStore) ? oldSelf.spec.backup.blocks.leaveStore : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.leaveStore) ? oldSelf.spec.tablestore.blocks.leaveStore : '''')) == (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') || !((!has(self.spec.backup) && !has(self.spec.tablestore)) || (self.status.backup.blocks.enabled && ((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.mode) ? self.spec.tablestore.mode : ''Disabled'')) == ''Disabled'' || !(has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.enabled) ? self.spec.backup.blocks.enabled : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.enabled) ? self.spec.tablestore.blocks.enabled : true)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.s3) && has(self.spec.backup.blocks.s3.bucket) ? self.spec.backup.blocks.s3.bucket : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.s3) && has(self.spec.tablestore.blocks.s3.bucket) ? self.spec.tablestore.blocks.s3.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.gcs) && has(self.spec.backup.blocks.gcs.bucket) ? self.spec.backup.blocks.gcs.bucket : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.gcs) && has(self.spec.tablestore.blocks.gcs.bucket) ? self.spec.tablestore.blocks.gcs.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.azure) && has(self.spec.backup.blocks.azure.container) ? self.spec.backup.blocks.azure.container : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.azure) && has(self.spec.tablestore.blocks.azure.container) ? self.spec.tablestore.blocks.azure.container : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5))))) || ((!has(oldSelf.spec.backup) && !has(oldSelf.spec.tablestore)) || (self.status.backup.blocks.enabled && ((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : ''Disabled'')) == ''Disabled'' || !(has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.enabled) ? oldSelf.spec.backup.blocks.enabled : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.enabled) ? oldSelf.spec.tablestore.blocks.enabled : true)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.s3) && has(oldSelf.spec.backup.blocks.s3.bucket) ? oldSelf.spec.backup.blocks.s3.bucket : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.s3) && has(oldSelf.spec.tablestore.blocks.s3.bucket) ? oldSelf.spec.tablestore.blocks.s3.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.gcs) && has(oldSelf.spec.backup.blocks.gcs.bucket) ? oldSelf.spec.backup.blocks.gcs.bucket : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.gcs) && has(oldSelf.spec.tablestore.blocks.gcs.bucket) ? oldSelf.spec.tablestore.blocks.gcs.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.azure) && has(oldSelf.spec.backup.blocks.azure.container) ? oldSelf.spec.backup.blocks.azure.container : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.azure) && has(oldSelf.spec.tablestore.blocks.azure.container) ? oldSelf.spec.tablestore.blocks.azure.container : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)))))'
+          rule: '(has(self.status) && has(self.status.backup) && has(self.status.backup.blocks) && has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') == '''' || (!(has(self.status.backup.blocks.tiering) ? self.status.backup.blocks.tiering : false) && (has(self.status.backup.blocks.onlyInStore) ? self.status.backup.blocks.onlyInStore : 0) == 0) || (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.leaveStore) ? self.spec.backup.blocks.leaveStore : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.leaveStore) ? self.spec.tablestore.blocks.leaveStore : '''')) == (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') || (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.leaveStore) ? oldSelf.spec.backup.blocks.leaveStore : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.leaveStore) ? oldSelf.spec.tablestore.blocks.leaveStore : '''')) == (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''') || !((!has(self.spec.backup) && !has(self.spec.tablestore)) || (self.status.backup.blocks.enabled && ((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.mode) ? self.spec.tablestore.mode : ''Disabled'')) == ''Disabled'' || !(has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.enabled) ? self.spec.backup.blocks.enabled : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.enabled) ? self.spec.tablestore.blocks.enabled : true)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.s3) && has(self.spec.backup.blocks.s3.bucket) ? self.spec.backup.blocks.s3.bucket : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.s3) && has(self.spec.tablestore.blocks.s3.bucket) ? self.spec.tablestore.blocks.s3.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.gcs) && has(self.spec.backup.blocks.gcs.bucket) ? self.spec.backup.blocks.gcs.bucket : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.gcs) && has(self.spec.tablestore.blocks.gcs.bucket) ? self.spec.tablestore.blocks.gcs.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.azure) && has(self.spec.backup.blocks.azure.container) ? self.spec.backup.blocks.azure.container : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.azure) && has(self.spec.tablestore.blocks.azure.container) ? self.spec.tablestore.blocks.azure.container : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5))))) || (((has(self.spec) && has(self.spec.backup) && has(self.spec.backup.mode) ? self.spec.backup.mode : '''') == ''AsyncUpload'' && (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : '''') == ''AsyncUpload'' && (has(self.status) && has(self.status.formatVersion) && has(self.status.formatVersion.current) ? self.status.formatVersion.current : 0) >= 6) && (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.blocks) && has(self.spec.backup.blocks.enabled) ? self.spec.backup.blocks.enabled : (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.blocks) && has(self.spec.tablestore.blocks.enabled) ? self.spec.tablestore.blocks.enabled : true))) || ((!has(oldSelf.spec.backup) && !has(oldSelf.spec.tablestore)) || (self.status.backup.blocks.enabled && ((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.mode) ? oldSelf.spec.backup.mode : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.mode) ? oldSelf.spec.tablestore.mode : ''Disabled'')) == ''Disabled'' || !(has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.enabled) ? oldSelf.spec.backup.blocks.enabled : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.enabled) ? oldSelf.spec.tablestore.blocks.enabled : true)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.s3) && has(oldSelf.spec.backup.blocks.s3.bucket) ? oldSelf.spec.backup.blocks.s3.bucket : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.s3) && has(oldSelf.spec.tablestore.blocks.s3.bucket) ? oldSelf.spec.tablestore.blocks.s3.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.gcs) && has(oldSelf.spec.backup.blocks.gcs.bucket) ? oldSelf.spec.backup.blocks.gcs.bucket : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.gcs) && has(oldSelf.spec.tablestore.blocks.gcs.bucket) ? oldSelf.spec.tablestore.blocks.gcs.bucket : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)) || !((has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.blocks) && has(oldSelf.spec.backup.blocks.azure) && has(oldSelf.spec.backup.blocks.azure.container) ? oldSelf.spec.backup.blocks.azure.container : (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.blocks) && has(oldSelf.spec.tablestore.blocks.azure) && has(oldSelf.spec.tablestore.blocks.azure.container) ? oldSelf.spec.tablestore.blocks.azure.container : '''')) in (has(self.status.backup.blocks.location) ? self.status.backup.blocks.location : '''').split(''/'', 5)))))'
         - fieldPath: .spec.backup
           message: 'spec.backup can be removed only while its mode is Disabled: set spec.backup.mode to Disabled, and wait until status.backup.mode shows it'
           rule: 'has(self.spec.backup) || !has(oldSelf.spec.backup) || ((!has(oldSelf.spec.backup.mode) || oldSelf.spec.backup.mode == ''Disabled'') && (has(self.status) && has(self.status.backup) && has(self.status.backup.mode) ? self.status.backup.mode : '''') in ['''', ''Disabled'']) || (has(self.spec.tablestore) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.instance) ? self.spec.tablestore.instance : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.instance) ? self.spec.backup.tablestore.instance : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.instance) ? oldSelf.spec.tablestore.instance : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.instance) ? oldSelf.spec.backup.tablestore.instance : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.endpoint) ? self.spec.tablestore.endpoint : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.tablestore) && has(self.spec.backup.tablestore.endpoint) ? self.spec.backup.tablestore.endpoint : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.endpoint) ? oldSelf.spec.tablestore.endpoint : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.tablestore) && has(oldSelf.spec.backup.tablestore.endpoint) ? oldSelf.spec.backup.tablestore.endpoint : '''')) && (has(self.spec) && has(self.spec.tablestore) && has(self.spec.tablestore.tablePrefix) ? self.spec.tablestore.tablePrefix : (has(self.spec) && has(self.spec.backup) && has(self.spec.backup.prefix) ? self.spec.backup.prefix : '''')) == (has(oldSelf.spec) && has(oldSelf.spec.tablestore) && has(oldSelf.spec.tablestore.tablePrefix) ? oldSelf.spec.tablestore.tablePrefix : (has(oldSelf.spec) && has(oldSelf.spec.backup) && has(oldSelf.spec.backup.prefix) ? oldSelf.spec.backup.prefix : '''')))'
