@@ -11,7 +11,8 @@ use crate::{client_config, metactl, report, show, ui};
 /// They only tell a command from the name of a cluster. After a name, any command is passed on.
 const OF_METACTL: &str = "status members datanodes top count checksum survivors continue-from init \
     format transfer-leader settings log-level export import move-in move-out restore recovery \
-    backup undelete events credentials issue-certificate token version completions completion help";
+    backup losses undelete events credentials issue-certificate token version completions \
+    completion help";
 
 #[derive(Parser)]
 #[command(bin_name = "kubectl metafs", no_binary_name = true)]
