@@ -167,6 +167,7 @@ struct BlocksTriggerState {
     is_damaged: bool,
     /// Whether there is a complete time, and whether it is behind.
     complete: Option<(bool, bool)>,
+    has_size: bool,
     reads_store: bool,
     has_moved: Option<bool>,
     tiering: bool,
@@ -246,6 +247,7 @@ impl TriggerState {
                     .complete
                     .as_ref()
                     .map(|own| (own.restorable().is_some(), own.is_behind())),
+                has_size: blocks.stored_bytes.is_some(),
                 reads_store: blocks.only_in_store > 0,
                 has_moved: blocks.backup_move.as_ref().map(|own| own.copied),
                 tiering: blocks.tiering,

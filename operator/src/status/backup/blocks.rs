@@ -182,7 +182,7 @@ pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
     for count in rare.into_iter().flatten() {
         *count = count.signum();
     }
-    status.stored_bytes = None;
+    status.stored_bytes = status.stored_bytes.and(Some(0));
     status.running_check.iter_mut().chain(&mut status.drain_waits_for).for_each(String::clear);
     status.problem.iter_mut().for_each(String::clear);
 }
