@@ -94,9 +94,9 @@ shows_complete_time() {
     | (.message | startswith("all files can be restored as of "))
       and (.time[:19] + "Z" | fromdate) >= $since'
 }
-# The three files have 34.3 MB. The estimate can be off by half of the uploads during its listing.
+# The three files have 34.3 MB. The estimate can be off by 5%, and includes the namespace.
 shows_stored_bytes() {
-  mdc_field .status.backup.blocks.storedBytes | jq -en 'input | . > 17e6 and . < 53e6'
+  mdc_field .status.backup.blocks.storedBytes | jq -en 'input | . > 32e6 and . < 38e6'
 }
 make_cold() {
   in_client hadoop org.apache.hadoop.hdfs.tools.StoragePolicyAdmin \

@@ -21,6 +21,8 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The pause after a failure is as long as the failures have lasted, because listings cost money.
 const MIN_PAUSE: Duration = Duration::from_secs(5);
 const MAX_PAUSE: Duration = Duration::from_secs(3600);
+/// A search is repeated if the size that it has found may be off by more than one part in so many.
+const PRECISION: u64 = 20;
 
 #[derive(Default)]
 pub(in crate::leader) struct Garbage(Option<AbortOnDropHandle<()>>);
@@ -86,6 +88,8 @@ struct Schedule {
     last: Option<(u64, i64)>,
     /// That of the last pass.
     oldest_pin: Option<ObjectPin>,
+    /// The [`doubt`] of the last search. It is 0 after a repeated one, as listings cost money.
+    doubt: u64,
 }
 
 impl Schedule {
@@ -102,7 +106,9 @@ impl Schedule {
         let interval = member.node.settings().and_then(|all| all.backup()?.verify_interval());
         let age = Duration::from_millis(now_ms().abs_diff(searched_ms));
         self.must_search |= age >= interval.unwrap_or(DAY).min(DAY);
-        self.must_search |= is_uncounted(member);
+        let size = member.server.block_backup().findings.lock().object_bytes;
+        let is_recount = is_recount_due(self.doubt, size, waiting_bytes(member));
+        self.must_search |= is_recount || is_uncounted(member);
         let is_reached =
             self.collector.counts().next_index.is_some_and(|next| next <= horizon.index);
         // Later pins are right for an earlier horizon too, as a point never begins behind it.
@@ -117,8 +123,13 @@ impl Schedule {
             let owner = Owner { member, blocks, pins: upload.pins };
             let before = ledger::count_uploads(member);
             let result = self.collector.pass(&shelves, &owner, horizon, self.must_search).await;
+            let waiting = waiting_bytes(member);
             let uploaded = ledger::count_uploads(member).saturating_sub(before);
             let is_whole = self.must_search && result.is_ok();
+            if is_whole {
+                let listed = self.collector.counts().listed_bytes;
+                self.doubt = if is_recount { 0 } else { doubt(listed, uploaded, waiting) };
+            }
             let mut findings = member.server.block_backup().findings.lock();
             findings.object_bytes =
                 size_after(findings.object_bytes, self.collector.counts(), uploaded, is_whole);
@@ -137,6 +148,21 @@ impl Schedule {
 fn is_uncounted(member: &Member) -> bool {
     let findings = member.server.block_backup().findings.lock();
     findings.recalled.is_some() && findings.object_bytes.is_none()
+}
+
+fn waiting_bytes(member: &Member) -> u64 {
+    member.server.datanodes().backup_report().map_or(0, |report| report.status.waiting_bytes)
+}
+
+/// By how many bytes the size after a search may be off. Blocks that are still `waiting` at its end
+/// may be listed already, and count again when their uploads are reported.
+fn doubt(listed: u64, uploaded: u64, waiting: u64) -> u64 {
+    uploaded / 2 + waiting.min(listed)
+}
+
+/// Whether the size is imprecise, and so few uploads remain that another search would do better.
+fn is_recount_due(doubt: u64, size: Option<u64>, waiting: u64) -> bool {
+    size.is_some_and(|size| doubt > size / PRECISION && waiting <= size / PRECISION)
 }
 
 /// The size of all objects after a pass, during which so many bytes were `uploaded`.
@@ -180,5 +206,21 @@ impl Namespace for Owner<'_> {
             });
             unneeded.await
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_that_overlaps_a_large_share_of_the_uploads_is_repeated_after_them() {
+        for large in [doubt(0, 500, 0), doubt(500, 0, 500)] {
+            assert!(!is_recount_due(large, Some(1000), 500));
+            assert!(is_recount_due(large, Some(1000), 0));
+        }
+        for small in [doubt(0, 0, 1000), doubt(980, 10, 10)] {
+            assert!(!is_recount_due(small, Some(1000), 0));
+        }
     }
 }
