@@ -7,6 +7,7 @@ names_in_programs() {
     metafs-tree metafs-bench metafs-rpc-bench metafs-soak; do
     command_names "$program"
   done
+  plugin_names
   config_keys metaserver
   config_keys 'metaserver worker'
   config_keys tablestore-emulator
@@ -18,8 +19,7 @@ command_names() {
   help=$("$BIN/$1" "${@:2}" -h 2>/dev/null) || return 0
   echo "command $*"
   {
-    grep -oP '^ {2,6}(-\w, )?--[\w-]+|\[alias(es)?: [^]]*' <<<"$help" | grep -oP ' \K-[\w-]+' |
-      grep -vxE -e '-h|--help' | sed "s/^/flag $* /"
+    flags_in_help "$@" <<<"$help"
     grep -oP '\[env: \K\w+' <<<"$help" | sed "s/^/variable $1 /"
     grep -oP '\[possible values: \K[^]]*' <<<"$help" | grep -oP '[\w-]+' | sed "s/^/choice $* /"
   }
@@ -27,6 +27,25 @@ command_names() {
     grep -oP '^  \K[\w-]+|\[alias(es)?: \K[^]]*' | tr -d ,); do
     if [[ $command != help ]]; then command_names "$@" "$command"; fi
   done
+}
+
+# plugin_names: the plugin has one help for all its commands, with their flags in brackets.
+plugin_names() {
+  local help command arguments
+  help=$("$BIN/kubectl-metafs" -h 2>/dev/null) || return 0
+  echo "command kubectl-metafs"
+  sed -n '/^Commands:/,/^$/p' <<<"$help" | grep -oP '^  \K(?!help )\S+( \S+)*' |
+    while read -r command arguments; do
+      echo "command kubectl-metafs $command"
+      grep -oP -e '--[\w-]+' <<<"$arguments" | sed "s/^/flag kubectl-metafs $command /"
+    done
+  flags_in_help kubectl-metafs <<<"$help"
+}
+
+# flags_in_help PROGRAM [COMMAND...]: prints the flags of the help in the input.
+flags_in_help() {
+  grep -oP '^ {2,6}(-\w, )?--[\w-]+|\[alias(es)?: [^]]*' | grep -oP ' \K-[\w-]+' |
+    grep -vxE -e '-h|--help' | sed "s/^/flag $* /"
 }
 
 # config_keys COMMAND [KEY...]: prints the keys below a key. The error for an unknown key has them.

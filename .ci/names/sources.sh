@@ -14,10 +14,11 @@ names_in_sources() {
   grep -rohP '\.Values\.\K\w+' charts/metafs-operator/templates | sed 's/^/value-in-template /'
   grep -rohP 'alert: \K\w+' charts/metafs-operator | sed 's/^/alert /'
 
-  rust_code operator crds >"$WORK/operator.rs"
+  # The plugin only reads names, and must not stand in for an operator that has lost one.
+  rust_code operator/src crds >"$WORK/operator.rs"
   rust_code metaserver >"$WORK/server.rs"
   # Conditions, their reasons, and events. The objects that the operator builds have none.
-  rust_code operator crds/src/status* -not -path '*/build/*' |
+  rust_code operator/src crds/src/status* -not -path '*/build/*' |
     found reason '"\K([A-Z][a-z]+)+(?=")' |
     grep -vE " ($FOREIGN_WORDS)$|BackOff|Container|ErrImage"
   # The restrictions under which a cluster serves no client are reasons too.
