@@ -11,14 +11,15 @@ use metafs_admin_api::backup_move::{FormerDeletion, TargetCheck};
 use metafs_admin_api::{Done, ErrorCode};
 use metafs_backup::{Contents, Random, StoreError};
 use metafs_backup_stores::AnyStore;
+use metafs_block_store::homes::Marker;
 use metafs_namespace::Settings;
 use metafs_namespace::features::BACKUP_MOVE;
-use metafs_namespace::settings::{BackupMode, BackupSettings, Hours};
+use metafs_namespace::settings::{BackupMode, BackupSettings, Hours, Location};
 use tokio::time::timeout;
 
 use super::{AdminError, AdminState, parse};
 use crate::backup::access::{
-    Access, CHECK_RETRY_TIME, CHECK_TIME, Marker, check_target, explain, is_denied,
+    Access, CHECK_RETRY_TIME, CHECK_TIME, check_target, explain, is_denied,
 };
 use crate::backup::backup_status;
 use crate::replica::Replica;
@@ -164,7 +165,7 @@ async fn check_everywhere(
         join_all(calls).await.into_iter().collect::<anyhow::Result<()>>()
     };
     let result = steps.await;
-    let deletions = Vec::from_iter(markers.iter().map(Marker::delete));
+    let deletions = Vec::from_iter(markers.iter().map(|(_, marker)| marker.delete()));
     timeout(SHORT_TIMEOUT, join_all(deletions)).await.ok();
     result
 }
@@ -191,11 +192,11 @@ async fn check_owner(
 async fn check_store(
     access: &Access,
     target: &BackupSettings,
-    markers: &[Marker],
+    markers: &[(Location, Marker)],
 ) -> anyhow::Result<()> {
     let store = access.store(target)?;
-    for marker in markers {
-        marker.put().await?;
+    for (location, marker) in markers {
+        marker.put().await.map_err(|error| explain(location, error.into()))?;
     }
     match &store {
         AnyStore::Objects(objects) => {

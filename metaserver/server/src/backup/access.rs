@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Error, anyhow, ensure};
-use bytes::Bytes;
 use metafs_admin_api::backup_move::TargetCheck;
 use metafs_backup::objects::Requests;
 use metafs_backup::{Contents, Outage, Random, Retrier, StoreError, outline};
 use metafs_backup_stores::{AnyStore, Bucket, Stores};
+use metafs_block_store::homes::Marker;
 use metafs_namespace::settings::{BackupSettings, BlockPlace, Location};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -76,63 +76,29 @@ impl Access {
         Ok(Requests::new(self.bucket(place)?).retrying(self.retry_time))
     }
 
-    fn marker(&self, place: &BlockPlace, directory: &str, number: u64) -> anyhow::Result<Marker> {
-        let name = format!("{}/{directory}/marker-{number:016x}", place.prefix);
-        let location = place.location().map_err(Error::msg)?;
-        Ok(Marker { requests: self.requests(place)?, location, name })
-    }
-
-    /// A marker in the store of the namespace; `None` for Tablestore.
-    pub fn namespace_marker(
-        &self,
-        backup: &BackupSettings,
-        number: u64,
-    ) -> anyhow::Result<Option<Marker>> {
-        let place = BackupSettings { blocks: None, ..backup.clone() }.block_place();
-        place.map(|place| self.marker(&place, "probe", number)).transpose()
-    }
-
     /// A marker for each part that a server uses. A separate worker uses only the blocks.
     pub fn markers(
         &self,
         backup: &BackupSettings,
         number: u64,
         is_server: bool,
-    ) -> anyhow::Result<Vec<Marker>> {
-        let place = backup.block_place().filter(|_| backup.includes_blocks());
-        let blocks = place.map(|place| self.marker(&place, "blocks", number)).transpose()?;
-        let namespace = self.namespace_marker(backup, number)?.filter(|_| is_server);
-        Ok(namespace.into_iter().chain(blocks).collect())
-    }
-}
-
-/// A small object with a random name.
-pub struct Marker {
-    requests: Requests,
-    location: Location,
-    name: String,
-}
-
-impl Marker {
-    pub async fn put(&self) -> anyhow::Result<()> {
-        let text = Bytes::from_static(b"metafs checks this store. This object can be deleted.\n");
-        self.requests
-            .put(&self.name, text)
-            .await
-            .map_err(|error| explain(&self.location, error.into()))
-    }
-
-    pub async fn exists(&self) -> anyhow::Result<bool> {
-        let value = self.requests.get(&self.name).await;
-        Ok(value.map_err(|error| explain(&self.location, error.into()))?.is_some())
-    }
-
-    /// A backup works without the right to delete.
-    pub async fn delete(&self) {
-        if let Err(error) = self.requests.delete(std::slice::from_ref(&self.name)).await {
-            tracing::debug!(%error, "cannot delete a marker");
+    ) -> anyhow::Result<Vec<(Location, Marker)>> {
+        let namespace = namespace_place(backup).filter(|_| is_server);
+        let blocks = backup.block_place().filter(|_| backup.includes_blocks());
+        let mut all = Vec::new();
+        for (place, directory) in [(namespace, "probe"), (blocks, "blocks")] {
+            let Some(place) = place else { continue };
+            let directory = format!("{}/{directory}/", place.prefix);
+            let marker = Marker::new(self.requests(&place)?, &directory, number);
+            all.push((place.location().map_err(Error::msg)?, marker));
         }
+        Ok(all)
     }
+}
+
+/// The bucket and the prefix of the namespace; `None` for Tablestore.
+pub fn namespace_place(backup: &BackupSettings) -> Option<BlockPlace> {
+    BackupSettings { blocks: None, ..backup.clone() }.block_place()
 }
 
 /// Whether other credentials may help.
@@ -166,17 +132,14 @@ pub async fn check_target(
     let (access, target) = (Access::new(credentials, CHECK_RETRY_TIME), &check.target);
     target.check().map_err(Error::msg)?;
     let steps = async {
-        for marker in access.markers(target, check.marker, is_server)? {
-            let is_shared = marker.exists().await?;
-            ensure!(
-                is_shared,
-                "{} does not show what the leader has written there",
-                marker.location
-            );
+        for (location, marker) in access.markers(target, check.marker, is_server)? {
+            let is_shared =
+                marker.exists().await.map_err(|error| explain(&location, error.into()))?;
+            ensure!(is_shared, "{location} does not show what the leader has written there");
         }
         let number = Random::default().nonce() as u64;
-        for marker in access.markers(target, number, is_server)? {
-            marker.put().await?;
+        for (location, marker) in access.markers(target, number, is_server)? {
+            marker.put().await.map_err(|error| explain(&location, error.into()))?;
             marker.delete().await;
         }
         if is_server {

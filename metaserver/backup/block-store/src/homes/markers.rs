@@ -25,6 +25,44 @@ pub(super) async fn send<'a, T>(request: impl Fn() -> Reply<'a, T>) -> Result<T,
     retry_for(SHORT_RETRY_TIME, || once(request())).await
 }
 
+/// A small object with a random name. Whoever reads it sees the store of its writer.
+#[derive(Debug)]
+pub struct Marker {
+    requests: Requests,
+    name: String,
+}
+
+impl Marker {
+    /// The `directory` ends with a slash. The `number` is random, and used only once.
+    pub fn new(requests: Requests, directory: &str, number: u64) -> Self {
+        Self { requests, name: format!("{directory}marker-{number:016x}") }
+    }
+
+    pub async fn put(&self) -> Result<(), StoreError> {
+        let text = Bytes::from_static(b"metafs checks this store. This object can be deleted.\n");
+        self.requests.put(&self.name, text).await
+    }
+
+    pub async fn exists(&self) -> Result<bool, StoreError> {
+        Ok(self.requests.get(&self.name).await?.is_some())
+    }
+
+    /// Returns whether it has succeeded. A backup works without the right to delete.
+    pub async fn delete(&self) -> bool {
+        let deleted = self.requests.delete(std::slice::from_ref(&self.name)).await;
+        deleted.inspect_err(|error| tracing::debug!(%error, "cannot delete a marker")).is_ok()
+    }
+
+    /// `None`: the store does not answer.
+    async fn look(&self) -> Option<bool> {
+        timeout(SILENCE, self.exists()).await.ok()?.ok()
+    }
+}
+
+fn requests(bucket: Arc<dyn Bucket>) -> Requests {
+    Requests::new(bucket).retrying(SHORT_RETRY_TIME)
+}
+
 /// The directory of an era at one place.
 #[derive(Debug)]
 pub(super) struct EraDirectory {
@@ -53,23 +91,6 @@ impl EraDirectory {
         Ok(!self.directories().await?.is_empty() || !self.list("").await?.is_empty())
     }
 
-    /// `None`: the store does not answer.
-    async fn has(&self, name: &str) -> Option<bool> {
-        let read = timeout(SILENCE, send(|| self.bucket.get(self.whole(name)))).await;
-        Some(read.ok()?.ok()?.is_some())
-    }
-
-    async fn put(&self, name: &str, text: &str) -> Result<(), StoreError> {
-        let value = Bytes::from(format!("{text}\n"));
-        let requests = Requests::new(self.bucket.clone()).retrying(SHORT_RETRY_TIME);
-        requests.put(&self.whole(name), value).await
-    }
-
-    /// Returns whether it has succeeded. A backup works without the right to delete.
-    async fn delete(&self, name: &str) -> bool {
-        send(|| self.bucket.delete(vec![self.whole(name)])).await.is_ok()
-    }
-
     /// Claims the era for a `backup`. Returns false if another one has claimed it, except for its
     /// `former` owners. Each writes before it lists, so of two at a time, at most one succeeds.
     pub async fn claim(&self, backup: &str, former: &[String]) -> Result<bool, StoreError> {
@@ -84,19 +105,17 @@ impl EraDirectory {
         if !is_free || before.iter().any(|entry| entry.name == self.whole(&own)) {
             return Ok(is_free);
         }
-        self.put(&own, backup).await?;
+        let requests = requests(self.bucket.clone());
+        requests.put(&self.whole(&own), format!("{backup}\n").into()).await?;
         let is_alone = self.list("claim-").await?.iter().all(is_known);
         if !is_alone {
-            self.delete(&own).await;
+            requests.delete(&[self.whole(&own)]).await.ok();
         }
         Ok(is_alone)
     }
 }
 
 /// Finds out whether two places of an era are one store. It writes only through `present`.
-///
-/// Each marker must be there at the first read, and gone right after its deletion. A replication
-/// takes longer than that.
 ///
 /// # Errors
 /// If `present` fails.
@@ -109,25 +128,57 @@ pub async fn compare(
     if present.is_same(former) {
         return Ok(Likeness::Same);
     }
-    let here = EraDirectory::new(buckets, present, era)?;
     let there = EraDirectory::new(buckets, former, era)?;
     // An empty mount point lacks each marker, although its store may be mounted elsewhere.
     if !matches!(timeout(2 * SILENCE, there.exists()).await, Ok(Ok(true))) {
         return Ok(Likeness::Unknown);
     }
-    let mut matches = 0;
+    exchange(buckets, (present, &era_path(&present.prefix, era)), (former, &there.path)).await
+}
+
+/// Like [`compare`], for the places of two backups of the namespace. Both must exist.
+///
+/// # Errors
+/// If `present` fails.
+pub async fn compare_backups(
+    buckets: &Buckets,
+    present: &BlockPlace,
+    former: &BlockPlace,
+) -> Result<Likeness, StoreError> {
+    let [here, there] = [present, former].map(|place| format!("{}/probe/", place.prefix));
+    exchange(buckets, (present, &here), (former, &there)).await
+}
+
+/// Writes markers into a directory of one place, and looks for them in that of the other.
+async fn exchange(
+    buckets: &Buckets,
+    (present, here): (&BlockPlace, &str),
+    (former, there): (&BlockPlace, &str),
+) -> Result<Likeness, StoreError> {
+    let (writer, reader) = (requests(buckets.bucket(present)?), requests(buckets.bucket(former)?));
+    let mut rounds = Vec::new();
     for _ in 0..ROUNDS {
-        let name = format!("marker-{:032x}", Random::default().nonce());
-        here.put(&name, "metafs compares two addresses. This object can be deleted.").await?;
-        let appears = there.has(&name).await;
-        let stays = if here.delete(&name).await { there.has(&name).await } else { Some(false) };
+        let number = Random::default().nonce() as u64;
+        let written = Marker::new(writer.clone(), here, number);
+        let read = Marker::new(reader.clone(), there, number);
+        written.put().await?;
+        let appears = read.look().await;
+        let stays = if written.delete().await { read.look().await } else { Some(false) };
         let Some((appears, stays)) = appears.zip(stays) else { return Ok(Likeness::Unknown) };
         // A client of NFS may remember a file that another mount has deleted.
-        matches += usize::from(appears && (!stays || former.directory.is_some()));
+        rounds.push((appears, stays && !(appears && former.directory.is_some())));
     }
-    Ok(match matches {
-        0 => Likeness::Different,
-        ROUNDS => Likeness::Same,
+    Ok(judge(&rounds))
+}
+
+/// Each round says whether its marker was read after its write, and after its deletion.
+///
+/// A marker that comes or goes late proves nothing: it may be replicated, or in a cache.
+pub(super) fn judge(rounds: &[(bool, bool)]) -> Likeness {
+    let are_all = |seen: (bool, bool)| rounds.iter().all(|round| *round == seen);
+    match (are_all((true, false)), are_all((false, false))) {
+        (true, _) => Likeness::Same,
+        (_, true) => Likeness::Different,
         _ => Likeness::Unknown,
-    })
+    }
 }

@@ -13,5 +13,5 @@ mod tests;
 
 pub use examination::{Examination, Finding};
 pub use leftovers::{Leftovers, count_former};
-pub use markers::compare;
+pub use markers::{Marker, compare, compare_backups};
 pub(crate) use original::Originals;

@@ -3,13 +3,14 @@
 use std::fs;
 
 use metafs_backup::BlockObjects;
-use metafs_namespace::block_backup::{Era, Eras, Home};
+use metafs_namespace::block_backup::{Era, Eras, Home, Likeness};
 use metafs_namespace::settings::{
     BackupMode, BackupSettings, BlockBackupSettings, DirectoryLocation, Location,
 };
 use tempfile::TempDir;
 
-use super::{Examination, Finding, count_former};
+use super::markers::judge;
+use super::{Examination, Finding, compare_backups, count_former};
 use crate::Buckets;
 
 const ERA: &str = "p/blocks/000000000000000a";
@@ -89,6 +90,23 @@ async fn objects_are_adopted_unless_another_backup_may_own_them() {
         assert_eq!(is_known, expected == "stays away" && blocks == "first", "{case:?}");
         let entries = fs::read_dir(site.dir.path().join("first").join(ERA)).unwrap().count();
         assert_eq!(entries, 1 + usize::from(expected == "continues"), "{case:?}");
+    }
+}
+
+#[test]
+fn a_late_marker_proves_neither_one_store_nor_two() {
+    let (prompt, absent) = ((true, false), (false, false));
+    for rounds in [[(true, true); 2], [absent, (false, true)], [prompt, absent]] {
+        assert_eq!(judge(&rounds), Likeness::Unknown, "{rounds:?}");
+    }
+}
+
+#[tokio::test]
+async fn markers_tell_another_address_of_a_backup_from_its_copy() {
+    let (site, buckets) = (Site::new("first"), Buckets::new(None));
+    for (store, expected) in [("alias", Likeness::Same), ("copy", Likeness::Different)] {
+        let present = site.view(store, store).1.place;
+        assert_eq!(compare_backups(&buckets, &present, &site.era.place).await.unwrap(), expected);
     }
 }
 

@@ -4,9 +4,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use metafs_backup::{Contents, Random, StoreError, StoreErrorKind, kept_history};
+use metafs_backup::{Contents, StoreError, StoreErrorKind, kept_history};
 use metafs_backup_stores::{borrowed_note, delete_era, era_path};
-use metafs_block_store::homes::compare;
+use metafs_block_store::homes::{compare, compare_backups};
 use metafs_namespace::backup::moves::MoveStep;
 use metafs_namespace::block_backup::Likeness;
 use metafs_namespace::settings::BackupSettings;
@@ -14,7 +14,7 @@ use metafs_namespace::{Action, Restriction};
 use tokio::time::{Instant, sleep};
 
 use super::{INTERVAL, Move, published, rules};
-use crate::backup::access::Access;
+use crate::backup::access::{Access, namespace_place};
 use crate::backup::backup_status;
 
 /// A history that expires so soon is awaited.
@@ -194,7 +194,7 @@ impl Move<'_> {
         Ok(())
     }
 
-    /// Whether a former address may lead to the present backup. One sign of that is enough.
+    /// Whether a former address leads to the present backup. It fails if that stays in doubt.
     async fn is_present(&self, access: &Access, left: &BackupSettings) -> anyhow::Result<bool> {
         let nonce = |found: Option<Contents>| found.map(|own| own.heartbeat.1);
         // Each start of the upload takes the backup over with a new random number.
@@ -209,15 +209,13 @@ impl Move<'_> {
         if there == before || left.address() == self.backup.address() {
             return Ok(true);
         }
-        let number = Random::default().nonce() as u64;
-        let here = access.namespace_marker(&self.backup, number)?;
-        let Some((here, there)) = here.zip(access.namespace_marker(left, number)?) else {
+        let Some((here, there)) = namespace_place(&self.backup).zip(namespace_place(left)) else {
             return Ok(false);
         };
-        here.put().await?;
-        let appears = there.exists().await;
-        here.delete().await;
-        appears
+        let buckets = &self.member.server.block_backup().buckets;
+        let likeness = compare_backups(buckets, &here, &there).await?;
+        ensure!(likeness != Likeness::Unknown, "it may be the present store; try again");
+        Ok(likeness == Likeness::Same)
     }
 
     /// Fails if the backup has got another owner or writer since it was examined.
