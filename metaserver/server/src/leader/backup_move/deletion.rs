@@ -49,7 +49,6 @@ impl Move<'_> {
         self.propose(MoveStep::Copied(copied_index)).await?;
         let (mut own, mut lines, mut has_failed) = (Vec::new(), Vec::new(), false);
         for left in &self.record.left {
-            self.show(format!("an answer of {}", left.address()), None);
             match self.examine(left).await {
                 Ok(Finding::Own(former)) => own.push(*former),
                 Ok(Finding::Nothing(reason)) => {
@@ -64,11 +63,13 @@ impl Move<'_> {
             }
         }
         if !own.is_empty() {
+            self.show("the start of the verification of the new store".into(), None);
             self.verify().await?;
             self.await_successor(&own).await?;
         }
         // All objects go first. Only a backup shows whose they are, and locations can share one.
         for former in &own {
+            self.show(format!("the last checks of {}", former.left.address()), None);
             self.check_owner(former).await?;
             let deleted = tokio::select! {
                 deleted = self.delete_objects(former) => deleted,
@@ -156,6 +157,7 @@ impl Move<'_> {
     }
 
     async fn examine(&self, left: &BackupSettings) -> anyhow::Result<Finding> {
+        self.show(format!("the check of who owns {}", left.address()), None);
         let access = self.access();
         let store = access.store(left)?;
         let contents = match access.contents(left).await {
@@ -171,8 +173,10 @@ impl Move<'_> {
         if let Some(id) = rules::other_owner(&contents, &self.cluster()) {
             return Ok(Finding::Nothing(format!("it belongs to another cluster ({id})")));
         }
+        self.show(format!("the comparison of {} with the present store", left.address()), None);
         let is_present = self.is_present(&access, left).await?;
         if !is_present {
+            self.show(format!("the check of the history in {}", left.address()), None);
             let replaced = Duration::from_secs(3600) * self.backup.replaced_backup_retention_hours;
             let kept =
                 kept_history(store.rows(), &access.retrier, self.backup.retention(), replaced);
