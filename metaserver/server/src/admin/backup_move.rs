@@ -93,6 +93,13 @@ pub(super) async fn prepare(
     // Nothing is written or deleted in the backup of another cluster, not even a marker.
     let is_free = timeout(CHECK_TIME, check_owner(&access, &to, &cluster)).await;
     is_free.context(NO_ANSWER).flatten().map_err(refuse)?;
+    let is_new = to.includes_blocks() && !eras.has_used(&cluster, &home.place);
+    if is_new && access.has_other_backup(&to, &cluster).await {
+        return Err(refuse(anyhow!(
+            "{} lies beside the backup of another cluster: choose another bucket or prefix",
+            home.place
+        )));
+    }
     if status.blocks.is_none_or(|own| own.tiering || own.only_in_store > 0) {
         check_source(&access, &from).await.map_err(refuse)?;
     }

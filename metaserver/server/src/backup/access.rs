@@ -66,6 +66,19 @@ impl Access {
         Ok(self.run(outline(store.rows(), &self.retrier)).await??)
     }
 
+    /// Whether a separate store of the blocks has the backup of another cluster under their prefix.
+    ///
+    /// It only reads. An error counts as no, because a key may be limited to the blocks.
+    pub async fn has_other_backup(&self, backup: &BackupSettings, cluster: &str) -> bool {
+        let home = backup.home();
+        let Some(location) = home.place.location().ok().filter(|_| !home.is_beside_backup()) else {
+            return false;
+        };
+        let there = BackupSettings::new(backup.mode, location, backup.prefix.clone());
+        let read = timeout(self.retry_time, self.contents(&there)).await;
+        matches!(read, Ok(Ok(Some(found))) if found.owner.id != cluster)
+    }
+
     pub fn bucket(&self, place: &BlockPlace) -> anyhow::Result<Arc<dyn Bucket>> {
         let location = place.location().map_err(Error::msg)?;
         let bucket = Stores::connect(&location, self.credentials.clone())?.bucket();

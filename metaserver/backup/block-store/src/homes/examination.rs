@@ -26,6 +26,8 @@ pub struct Examination<'a> {
     pub recorded: &'a BlockObjects,
     /// Other addresses of that backup, as in [`Home::backup`].
     pub aliases: &'a [String],
+    /// The place has the backup of another cluster under its prefix.
+    pub has_other_backup: bool,
     /// Whether the format version allows an adoption.
     pub may_adopt: bool,
     /// What markers have shown about former places, so that a repetition writes none.
@@ -47,12 +49,17 @@ impl Examination<'_> {
                 if !exists && !rival.place.is_same(&home.place) {
                     continue;
                 }
+                let was_there = eras.has_used(self.cluster, &rival.place);
+                let is_stranger = !is_in_use && !was_there;
+                // Objects beside a backup belong to it, also in a copy, so no marker is needed.
+                if is_stranger && self.has_other_backup && rival.is_beside_backup() {
+                    return Ok(Finding::Original(home.place.identity().unwrap_or(rival.backup)));
+                }
                 let marker = self.compare(era.name, &rival.place).await?;
                 let is_other = rival.compare_places(&home, marker) == Likeness::Different;
-                let was_there = eras.has_used(self.cluster, &rival.place);
                 was_here |= was_there && marker == Likeness::Same;
                 let may_be_original = marker == Likeness::Same || (!is_other && !was_here);
-                if may_be_original && !is_in_use && !was_there {
+                if may_be_original && is_stranger {
                     // The former address may answer the next examination.
                     self.compared.retain(|(_, known)| *known != Likeness::Unknown);
                     return Ok(Finding::Original(rival.backup));

@@ -1,6 +1,7 @@
 //! The directory "first" has an era. "copy" has a copy of it, and "alias" is a link to it.
 
 use std::fs;
+use std::time::UNIX_EPOCH;
 
 use metafs_backup::BlockObjects;
 use metafs_namespace::block_backup::{Era, Eras, Home, Likeness};
@@ -56,8 +57,17 @@ impl Site {
         let (eras, recorded) = &self.view(namespace, blocks);
         let aliases = &Vec::from_iter((namespace == "renamed").then(|| self.era.backup.clone()));
         let (buckets, compared) = (&Buckets::new(None), &mut Vec::new());
-        let examination =
-            Examination { buckets, eras, cluster, recorded, aliases, may_adopt: true, compared };
+        let has_other_backup = self.dir.path().join(blocks).join("p/meta").exists();
+        let examination = Examination {
+            buckets,
+            eras,
+            cluster,
+            recorded,
+            aliases,
+            has_other_backup,
+            may_adopt: true,
+            compared,
+        };
         match examination.run().await.unwrap() {
             Finding::Original(_) => "stays away",
             Finding::Usable(None) => "uploads",
@@ -90,6 +100,19 @@ async fn objects_are_adopted_unless_another_backup_may_own_them() {
         assert_eq!(is_known, expected == "stays away" && blocks == "first", "{case:?}");
         let entries = fs::read_dir(site.dir.path().join("first").join(ERA)).unwrap().count();
         assert_eq!(entries, 1 + usize::from(expected == "continues"), "{case:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_restored_cluster_writes_no_marker_beside_another_backup() {
+    for blocks in ["alias", "copy"] {
+        let site = Site::new("first");
+        let store = site.dir.path().join(blocks);
+        fs::create_dir(store.join("p/meta")).unwrap();
+        let era = fs::File::open(store.join(ERA)).unwrap();
+        era.set_modified(UNIX_EPOCH).unwrap();
+        assert_eq!(site.examine("new", "other", blocks).await, "stays away", "{blocks}");
+        assert_eq!(era.metadata().unwrap().modified().unwrap(), UNIX_EPOCH, "{blocks}");
     }
 }
 
@@ -136,6 +159,7 @@ async fn a_restored_cluster_waits_until_the_original_shows_that_a_place_is_a_cop
             cluster,
             recorded,
             aliases: &[],
+            has_other_backup: false,
             may_adopt: true,
             compared,
         };

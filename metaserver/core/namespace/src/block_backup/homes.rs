@@ -52,7 +52,7 @@ impl Home {
     }
 
     /// Whether the objects lie in the store of the namespace, under its prefix.
-    fn is_beside_backup(&self) -> bool {
+    pub fn is_beside_backup(&self) -> bool {
         self.place.identity().as_ref() == Some(&self.backup)
     }
 

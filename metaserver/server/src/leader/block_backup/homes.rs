@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use metafs_backup::{Contents, StoreError, StoreErrorKind};
 use metafs_block_store::homes::{Examination, Finding, count_former};
-use metafs_namespace::block_backup::{BlockBackupOp, Eras, Likeness};
+use metafs_namespace::block_backup::{BlockBackupOp, Eras, Home, Likeness};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::ADOPTION;
 use metafs_namespace::settings::{BackupSettings, BlockPlace, Location};
@@ -104,6 +104,7 @@ async fn examine(
     // The marker of a backup is the random number with which this leader has taken it over.
     let mut homes = Vec::from_iter(eras.foreign().flat_map(|era| era.homes()));
     homes.retain(|had| !had.passes_to(&home));
+    let may_be_beside = homes.iter().any(Home::is_beside_backup);
     let others = BTreeSet::from_iter(homes.into_iter().map(|had| had.backup));
     let mut aliases = Vec::new();
     for other in others {
@@ -116,6 +117,7 @@ async fn examine(
         }
     }
 
+    let has_other_backup = may_be_beside && access(member).has_other_backup(&backup, cluster).await;
     let shared = member.server.block_backup();
     let examination = Examination {
         buckets: &shared.buckets,
@@ -123,6 +125,7 @@ async fn examine(
         cluster,
         recorded: &recorded,
         aliases: &aliases,
+        has_other_backup,
         may_adopt: member.node.format().has(ADOPTION),
         compared,
     };
@@ -141,13 +144,16 @@ async fn examine(
     Ok(report)
 }
 
+fn access(member: &Member) -> Access {
+    Access::new(member.server.config().tablestore_credentials.clone(), TIMEOUT)
+}
+
 async fn read_metadata(
     member: &Member,
     backup: &BackupSettings,
     location: &Location,
 ) -> Result<Contents, StoreError> {
-    let credentials = member.server.config().tablestore_credentials.clone();
-    let access = Access::new(credentials, TIMEOUT);
+    let access = access(member);
     let there = BackupSettings::new(backup.mode, location.clone(), backup.prefix.clone());
     let read = timeout(TIMEOUT, access.contents(&there)).await;
     let read = read.map_err(|_| failed(format!("{location} does not answer")))?;
