@@ -64,12 +64,12 @@ async fn run(member: Member, eras: Eras) {
     if eras.open_for(&cluster).is_some() {
         return count_leftovers(&member, &eras, &cluster).await;
     }
-    let mut compared = Vec::new();
+    let (mut compared, mut changes) = (Vec::new(), member.server.backup().upload.subscribe());
     while !published(&member).may_open_era(&eras, &cluster) {
         // The status of the upload says why the cluster does not own its backup yet.
         let recorded = member.server.backup().upload().and_then(|upload| upload.blocks);
         if recorded.map(|blocks| blocks.home()) != eras.home() {
-            sleep(INTERVAL).await;
+            timeout(INTERVAL, changes.changed()).await.ok();
             continue;
         }
         match examine(&member, &eras, &cluster, &mut compared).await {

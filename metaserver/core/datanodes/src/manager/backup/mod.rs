@@ -118,6 +118,8 @@ pub(super) struct Backup {
     /// sets, so that each waits for at least one pause.
     resting: [BlockSet; 2],
     last_rest: Option<Instant>,
+    /// [`BackupFacts::opens_no_era`] in the last step.
+    opened_no_era: bool,
     store_failures: Failures,
     transfer_failures: Failures,
     /// The number of jobs so far.

@@ -52,7 +52,11 @@ impl Backup {
             due.insert_all(&take(&mut self.resting[1]));
             self.resting.reverse();
             self.open_era();
+        } else if self.opened_no_era && self.context.eras.foreign().next().is_some() {
+            // After the examination of a new home, the first attempt does not wait.
+            self.open_era();
         }
+        self.opened_no_era = self.facts.opens_no_era;
         self.busy.remove_all(&due);
         self.has_uncounted_checks = false;
         self.advance_point(board.point, round);
