@@ -25,7 +25,7 @@ pub(super) async fn send<'a, T>(request: impl Fn() -> Reply<'a, T>) -> Result<T,
     retry_for(SHORT_RETRY_TIME, || once(request())).await
 }
 
-/// A small object with a random name. Whoever reads it sees the store of its writer.
+/// A small object with a random name. A process that reads it sees the store of its writer.
 #[derive(Debug)]
 pub struct Marker {
     requests: Requests,
