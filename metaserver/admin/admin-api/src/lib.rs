@@ -85,7 +85,7 @@ pub use credentials::{Authentication, Credentials, TlsStatus};
 pub use events::{EventLine, Events, EventsFrom, EventsRequest, Txid};
 pub use follow::{Followed, TokensRequest};
 pub use give_up::{GiveUpRequest, GivenUp, LostEnds};
-pub use losses::{FileLoss, LossRequest, LossState, Losses};
+pub use losses::{FileLoss, HistoryLoss, LossRequest, LossState, Losses};
 pub use metafs_cluster_key::ClusterKey;
 pub use metafs_types::*;
 pub use move_out::{

@@ -26,6 +26,20 @@ pub struct Losses {
     pub waits_for: Option<String>,
     /// The path of a search does not exist. Deleted files and snapshots may still match it.
     pub is_path_absent: bool,
+    /// Only the last page of a request for all paths has it.
+    pub history: Option<HistoryLoss>,
+}
+
+/// Lost objects that only earlier states of the backup need.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct HistoryLoss {
+    /// It counts up to about 1,000.
+    pub blocks: u64,
+    /// Restores to times before this one may lack them. In ms since the epoch.
+    pub until_ms: i64,
+    /// Whether this request has accepted the loss.
+    pub is_accepted: bool,
 }
 
 /// What a file lacks under one of its paths.

@@ -5,7 +5,8 @@ use std::io::Write as _;
 use std::time::{Duration, Instant};
 
 use anyhow::{anyhow, bail};
-use metafs_admin_api::{Client, ClientError, FileLoss, LossRequest, LossState};
+use metafs_admin_api::{Client, ClientError, FileLoss, HistoryLoss, LossRequest, LossState};
+use metafs_types::moment;
 use serde_json::json;
 
 use crate::cluster_client::ClusterClient;
@@ -21,6 +22,7 @@ const MAX_ROWS: usize = 10_000;
 #[derive(clap::Args, Debug)]
 pub struct Args {
     /// Only files at or below this path, with their snapshots and their deleted predecessors.
+    /// Without a path, the command also covers the losses of the backup's history.
     path: Option<String>,
     /// Accept the losses, so that they no longer count as problems. Lost ends are cut off their
     /// files, which cannot be undone. Other files keep their length, and reads of lost bytes fail.
@@ -45,13 +47,17 @@ struct Report {
     waits_for: Option<String>,
     /// The given path, if it does not exist.
     absent_path: Option<String>,
+    history: Option<HistoryLoss>,
 }
 
 pub async fn run(cluster: &ClusterClient, args: Args, output: Output) -> anyhow::Result<String> {
     let (leader, mut report) = (cluster.wait_for_leader().await?.1, Report::default());
     let progress = Progress::new("looking for losses");
     let result = progress.during(report.collect(&leader, &args, output, &progress)).await;
-    let value = json!({"files": report.files, "acceptedBefore": report.accepted_before, "waitsFor": report.waits_for});
+    let value = json!({
+        "files": report.files, "history": report.history,
+        "acceptedBefore": report.accepted_before, "waitsFor": report.waits_for,
+    });
     let result = result.and_then(|()| report.verdict(args.accept));
     let summary = report.summary(args.accept, result.is_ok());
     let text = output.show(&value, rows(&report.files) + &summary)?;
@@ -94,13 +100,14 @@ impl Report {
         }
         request.cursor = None;
         loop {
-            let work = if args.accept { "asking the store once more" } else { "listing" };
+            let work = if args.accept { "waiting for the store" } else { "listing" };
             progress.set(format!("{work}; {} so far", counted(self.lost + self.accepted, "path")));
             let page = leader.losses(&request, args.accept).await?;
             page.files.into_iter().for_each(|loss| self.add(loss, args.all));
             (self.waits_for, request.cursor) =
                 (self.waits_for.take().or(page.waits_for), page.next);
             if page.next.is_none() {
+                self.history = page.history;
                 return Ok(());
             }
             if output == Output::Table && self.files.len() >= MAX_ROWS {
@@ -127,6 +134,10 @@ impl Report {
             _ if accepts && self.lost > 0 => {
                 bail!("the loss of {} was not accepted", counted(self.lost, "path"))
             }
+            _ if accepts && self.history.is_some_and(|own| !own.is_accepted) => bail!(
+                "the backup has not recorded the acceptance for its history yet. See `metactl \
+                 status` for errors of the store, and repeat the command"
+            ),
             Some(wait) if self.lost + self.accepted == 0 => {
                 bail!("losses may not show, because {wait}")
             }
@@ -141,7 +152,9 @@ impl Report {
 
     fn summary(&self, accepts: bool, is_complete: bool) -> String {
         let mut text = match (self.accepted, self.lost) {
-            (0, 0) if is_complete => "The leader knows of no loss to accept.\n".to_owned(),
+            (0, 0) if is_complete && self.history.is_none() => {
+                "The leader knows of no loss to accept.\n".to_owned()
+            }
             (0, lost @ 1..) if !accepts => format!(
                 "Bytes cannot be read in {}. Nothing was changed. If their DataNodes and objects \
                  are gone for good, add --accept. A cut cannot be undone.\n",
@@ -150,6 +163,7 @@ impl Report {
             (0, _) => String::new(),
             (accepted, _) => format!("Accepted the loss of {}.\n", counted(accepted, "path")),
         };
+        text.extend(self.history.map(describe_history));
         for obstacle in &self.obstacles {
             text += &format!("A loss waits, because {obstacle}.\n");
         }
@@ -162,6 +176,20 @@ impl Report {
         }
         text
     }
+}
+
+fn describe_history(loss: HistoryLoss) -> String {
+    let (blocks, time) = (counted(loss.blocks, "block"), moment::show(loss.until_ms));
+    let state = if loss.is_accepted {
+        "That is accepted: those times are no longer shown as restorable, or checked for objects."
+    } else {
+        "That counts as damage until those times expire. With --accept, they are no longer shown \
+         as restorable, or checked for objects. Nothing of them is deleted."
+    };
+    format!(
+        "The backup's history has lost at least {blocks}, so a restore to a time before {time} may \
+         have incomplete files. {state}\n"
+    )
 }
 
 fn rows(files: &[FileLoss]) -> String {
@@ -231,5 +259,18 @@ mod tests {
             report.verdict(true).unwrap_err().to_string(),
             "the loss of 1 path was not accepted"
         );
+    }
+
+    #[test]
+    fn a_loss_of_the_history_names_its_times_and_fails_an_acceptance_until_that_is_recorded() {
+        for is_accepted in [false, true] {
+            let history = Some(HistoryLoss { blocks: 2, until_ms: 0, is_accepted });
+            let report = Report { history, ..Report::default() };
+            let text = report.summary(is_accepted, true);
+            assert!(text.starts_with("The backup's history has lost at least 2 blocks"), "{text}");
+            assert!(text.contains("before 1970-01-01T00:00:00Z"), "{text}");
+            assert_eq!(text.contains("--accept"), !is_accepted);
+            assert_eq!(report.verdict(true).is_ok(), is_accepted);
+        }
     }
 }

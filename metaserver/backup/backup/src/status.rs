@@ -136,6 +136,12 @@ impl UploadStatus {
         });
     }
 
+    /// The first time for which the backup promises the objects of blocks.
+    pub fn objects_from_ms(&self) -> i64 {
+        let kept_ms = self.window.map(|window| window.earliest_ms);
+        kept_ms.or(self.blocks.as_ref().map(|objects| objects.from_ms)).unwrap_or(0)
+    }
+
     /// Whether everything that was acknowledged until 5 s ago can be restored.
     pub fn synced(&self) -> bool {
         self.phase == UploadPhase::Tailing && self.lag_ms < SYNCED_MS

@@ -143,8 +143,7 @@ fn with_findings(
     status.full_read_percent =
         checks.read.map(|read| percent(read.done, read.extent.unwrap_or_default().0));
     status.fully_read_ms = checks.last_read.map(|(_, time_ms)| time_ms);
-    let kept_ms = upload.window.map(|window| window.earliest_ms);
-    let from_ms = kept_ms.or(upload.blocks.map(|objects| objects.from_ms)).unwrap_or(0);
+    let from_ms = upload.objects_from_ms();
     let lost = checks.lost_history.values().copied().filter(|until_ms| *until_ms > from_ms);
     status.lost_history_blocks = lost.clone().count() as u64;
     status.history_damaged_until_ms = lost.max().filter(|_| upload.history_ms > 0);

@@ -289,6 +289,7 @@ async fn run_task(
                 verify_interval: backup.verify_interval(),
                 verify_requested: live.verify_requested.clone(),
                 points: live.points.clone(),
+                losses_accepted_ms: live.losses_accepted_ms.clone(),
                 scratch: replica.server.config().data_dir.clone(),
                 ..UploadConfig::new(cluster).paced(store.batch_interval())
             };

@@ -23,6 +23,8 @@ pub struct LiveStatus {
     /// True from the request for a verification until the upload shows it as running.
     pub(crate) verify_requested: watch::Sender<bool>,
     pub(crate) points: PointExchange,
+    /// See [`metafs_backup::UploadConfig::losses_accepted_ms`].
+    pub(crate) losses_accepted_ms: watch::Sender<i64>,
     /// Why the target time keeps a new cluster with mode AsyncUpload closed.
     pub(crate) unapplied_target: watch::Sender<Option<String>>,
     /// The address of the backup that `upload` is about. It follows the settings with a delay.
@@ -41,6 +43,7 @@ impl Default for LiveStatus {
             publisher: watch::Sender::new(Publisher::None),
             verify_requested: watch::Sender::new(false),
             points: PointExchange::default(),
+            losses_accepted_ms: watch::Sender::new(0),
             unapplied_target: watch::Sender::new(None),
             uploads_to: watch::Sender::new(String::new()),
             backup_move: Default::default(),

@@ -55,7 +55,7 @@ pub struct BlockObjects {
     pub horizon: Horizon,
     /// The oldest first.
     steps: Vec<HorizonStep>,
-    /// An earlier state may lack objects.
+    /// An earlier state may lack objects: they have expired, or a person has accepted their loss.
     pub from_ms: i64,
     /// What it had at other addresses, and has not adopted. The oldest first.
     #[serde(skip)]
@@ -144,7 +144,17 @@ impl BlockObjects {
         let is_over = |step: &&HorizonStep| history_ms.is_some() && step.age_ms >= keep_ms;
         let passed = self.steps.iter().take_while(is_over).count();
         for step in self.steps.drain(..passed) {
+            let before_ms = self.from_ms;
             (self.horizon.index, self.from_ms) = (self.horizon.index.max(step.index), step.time_ms);
+            self.accept_losses(before_ms, end);
+        }
+    }
+
+    /// Stops promising the objects of the states before a time. The horizon stays, so it deletes
+    /// nothing. A time after the journal's `end` is from a wrong clock, and would hide later losses.
+    pub(crate) fn accept_losses(&mut self, until_ms: i64, end: Moment) {
+        if until_ms <= end.time_ms {
+            self.from_ms = self.from_ms.max(until_ms);
         }
     }
 }
@@ -162,5 +172,22 @@ impl Meta {
     /// The first time from `time_ms` on whose files still have their objects.
     pub fn with_objects_from(&self, time_ms: i64) -> i64 {
         self.blocks.as_ref().map_or(time_ms, |blocks| blocks.from_ms.max(time_ms))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_acceptance_outlasts_earlier_steps_of_the_horizon_and_covers_no_future_time() {
+        let (mut objects, end) = (BlockObjects::default(), Moment { index: 9, time_ms: 90 });
+        objects.advance(Duration::ZERO, Moment { index: 1, time_ms: 10 }, Some(0));
+        objects.accept_losses(50, end);
+        objects.accept_losses(91, end);
+        for expected in [(1, 50), (9, 90)] {
+            objects.advance(Duration::from_millis(DEFAULT_KEEP_MS), end, Some(0));
+            assert_eq!((objects.horizon.index, objects.from_ms), expected);
+        }
     }
 }

@@ -23,9 +23,11 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
         let since = last.elapsed();
         let JournalEnd { index, time_ms, .. } = *session.journal_end.borrow();
         let blocks = session.status.borrow().blocks.clone();
+        let accepted_ms = *session.config.losses_accepted_ms.borrow();
         let age = |meta: &mut Meta| {
             if let Some(mut blocks) = blocks.clone() {
                 blocks.advance(since, Moment { index, time_ms }, meta.history_of(session.chain));
+                blocks.accept_losses(accepted_ms, Moment { index, time_ms });
                 meta.blocks = Some(blocks);
             }
             // A write that hangs must not end a point that was shown until then.

@@ -88,6 +88,8 @@ pub struct UploadConfig {
     pub verify_requested: watch::Sender<bool>,
     /// Asks for points, and confirms or withdraws them.
     pub points: PointExchange,
+    /// A person has accepted that the states before this time lack objects. Heartbeats record it.
+    pub losses_accepted_ms: watch::Sender<i64>,
     /// The directory for the temporary file of a verification.
     pub scratch: PathBuf,
     /// The wall clock, for the schedule of the verifications.
@@ -134,6 +136,7 @@ impl UploadConfig {
             verify_interval: None,
             verify_requested: watch::Sender::default(),
             points: PointExchange::default(),
+            losses_accepted_ms: watch::Sender::new(0),
             scratch: std::env::temp_dir(),
             now_ms,
             retention: DEFAULT_REPLACED_RETENTION,

@@ -79,3 +79,19 @@ async fn damage_of_either_part_withdraws_the_time_in_the_store_and_the_pending_p
     assert!(leader.verify().await.damage.is_none());
     assert_eq!(site.contents().await.complete, None);
 }
+
+#[tokio::test(start_paused = true)]
+async fn accepted_losses_of_the_history_outlast_the_leader_and_free_no_object() {
+    let (site, history) = (Site::new(), cluster("a", Format::NEWEST));
+    history.lock().uploads_blocks = true;
+    let accepted = tokio::sync::watch::Sender::new(0);
+    let mut leader = site.lead(&history, |config| config.losses_accepted_ms = accepted.clone());
+    let until_ms = leader.write_for(4).await[1].0;
+    accepted.send_replace(until_ms);
+    sleep(MINUTE).await;
+    drop(leader);
+    let mut leader = site.lead(&history, |_| ());
+    leader.write_for(30).await;
+    let objects = site.contents().await.blocks.unwrap();
+    assert_eq!((objects.from_ms, objects.horizon.index), (until_ms, 0));
+}

@@ -15,7 +15,8 @@ pub(super) fn check(blocks: &BlockBackupStatus, is_read_only: bool, found: &mut 
     } else if let Some(until_ms) = blocks.history_damaged_until_ms {
         let time = crate::moment::show(until_ms);
         let text = format!(
-            "Objects of blocks are lost, so a restore to a time before {time} may lack files."
+            "Objects of blocks are lost, so a restore to a time before {time} may lack files. \
+             `metactl losses` can accept that."
         );
         found.add(Reason::BackupDamaged, text);
     }

@@ -1,5 +1,6 @@
 //! Lists losses, and accepts them. [`metafs_datanodes::losses`] makes the decisions.
 
+mod history;
 mod last_blocks;
 mod listing;
 
@@ -41,8 +42,10 @@ pub async fn search(
     let caller = Caller { user: String::new(), groups: Vec::new(), superuser: true };
     let is_absent = read(&admin, |view| Ok(matches!(view.find(&caller, &selection.top), Ok(None))));
     let is_path_absent = is_absent.await?;
+    let is_all = selection.top == "/";
     let (entries, next) = scan(&admin, move |view, known| selection.page(view, known)).await?;
-    Ok(Json(Losses { is_path_absent, ..answer(&admin, entries, next)?.0 }))
+    let history = history::find(&admin.server).filter(|_| is_all && next.is_none());
+    Ok(Json(Losses { is_path_absent, history, ..answer(&admin, entries, next)?.0 }))
 }
 
 /// `POST /v1/losses/accept`.
@@ -52,7 +55,7 @@ pub async fn accept(
 ) -> Result<Json<Losses>, AdminError> {
     let (selection, known) = (select(&body)?, admin.server.datanodes());
     check_ready(&admin, true).await?;
-    let first = selection.clone();
+    let (first, is_all) = (selection.clone(), selection.top == "/");
     let (entries, next) = scan(&admin, move |view, known| first.page(view, known)).await?;
     // The last answer of the store may be an hour old.
     let open = entries.iter().flat_map(|entry| &entry.lost.blocks).filter(|own| !own.is_accepted);
@@ -68,7 +71,11 @@ pub async fn accept(
         entries.iter_mut().try_for_each(|entry| confirm(view, entry))?;
         Ok(entries)
     });
-    answer(&admin, confirmed.await?, next)
+    let Json(mut page) = answer(&admin, confirmed.await?, next)?;
+    if is_all && next.is_none() {
+        page.history = history::accept(&admin.server).await;
+    }
+    Ok(Json(page))
 }
 
 fn select(body: &Bytes) -> Result<Selection, AdminError> {
@@ -87,7 +94,7 @@ fn answer(
     let is_comparing = is_probing || blocks.is_some_and(|own| own.counting);
     let waits_for = is_comparing.then(|| format!("{} in the store", Obstacle::Unchecked.text()));
     let files = entries.into_iter().flat_map(|entry| entry.paths).collect();
-    Ok(Json(Losses { files, next, waits_for, is_path_absent: false }))
+    Ok(Json(Losses { files, next, waits_for, ..Losses::default() }))
 }
 
 /// Before format 6, the plan may only cut.
