@@ -58,6 +58,9 @@ pub struct FileLoss {
     pub lost_bytes: u64,
     /// The length to which an acceptance cuts the file. `None`: the file keeps its length.
     pub cut_to: Option<u64>,
+    /// So many lost bytes are in objects after a damaged one. They may be intact, but an acceptance
+    /// gives them up.
+    pub stranded_bytes: u64,
     /// Whether the loss is accepted.
     pub state: LossState,
     /// Why the loss cannot be accepted now.

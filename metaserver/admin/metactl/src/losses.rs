@@ -157,7 +157,8 @@ impl Report {
             }
             (0, lost @ 1..) if !accepts => format!(
                 "Bytes cannot be read in {}. Nothing was changed. If their DataNodes and objects \
-                 are gone for good, add --accept. A cut cannot be undone.\n",
+                 are gone for good, add --accept. A cut cannot be undone, and also gives up what \
+                 the store has after a missing or damaged object.\n",
                 counted(lost, "path")
             ),
             (0, _) => String::new(),
@@ -204,13 +205,17 @@ fn rows(files: &[FileLoss]) -> String {
             (None, 0) => String::new(),
             (None, more) => format!(" (and {})", counted(more, "more snapshot")),
         };
+        let stranded = match loss.stranded_bytes {
+            0 => String::new(),
+            bytes => format!(" (accepting gives up {bytes} stored bytes that may be intact)"),
+        };
         let cut_to = loss.cut_to.map_or("-".to_owned(), |length| length.to_string());
         vec![
             state.to_owned(),
             loss.lost_bytes.to_string(),
             cut_to,
             loss.block.clone(),
-            visible(&loss.path) + &note,
+            visible(&loss.path) + &note + &stranded,
         ]
     };
     let header = ["STATE", "LOST AT LEAST", "CUT TO", "FIRST BLOCK", "PATH"];
@@ -272,5 +277,11 @@ mod tests {
             assert_eq!(text.contains("--accept"), !is_accepted);
             assert_eq!(report.verdict(true).is_ok(), is_accepted);
         }
+    }
+
+    #[test]
+    fn a_row_says_which_stored_bytes_an_acceptance_gives_up() {
+        let row = |stranded_bytes| rows(&[FileLoss { stranded_bytes, ..FileLoss::default() }]);
+        assert!(row(3).contains("gives up 3 stored bytes") && !row(0).contains("gives up"));
     }
 }

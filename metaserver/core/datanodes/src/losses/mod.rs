@@ -44,6 +44,7 @@ pub enum Obstacle {
     Store,
     FormerStore,
     Archived,
+    Grown,
 }
 
 impl Obstacle {
@@ -60,6 +61,10 @@ impl Obstacle {
                  metactl losses --accept --give-up-store"
             }
             Self::Archived => "its object is archived. Restore the object in the store",
+            Self::Grown => {
+                "the last check has changed what an acceptance gives up. Read this list, and then \
+                 repeat the command"
+            }
         }
     }
 }

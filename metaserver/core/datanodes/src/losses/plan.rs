@@ -15,6 +15,13 @@ impl LostBlock {
         self.row.is_being_written() || self.lost_bytes() > 0
     }
 
+    /// The bytes in the marked pieces after the first damaged one. No client can read them.
+    pub fn stranded_bytes(&self) -> u64 {
+        let spans = self.row.pieces().map(|list| list.spans()).unwrap_or_default();
+        let later = spans.into_iter().map(|(_, span)| span).filter(|span| span.start > self.kept);
+        later.map(|span| span.end.saturating_sub(span.start)).sum()
+    }
+
     pub fn acceptance(&self, cuts: bool) -> Acceptance {
         Acceptance {
             block: self.row.block,
@@ -57,6 +64,29 @@ impl LostFile {
         if last.row.is_being_written() { &self.blocks[first..] } else { &[] }
     }
 
+    /// The length to which an acceptance cuts the file.
+    pub fn cut_to(&self) -> Option<u64> {
+        self.end().first().map(|own| own.offset + own.kept)
+    }
+
+    /// The [`LostBlock::stranded_bytes`] that an acceptance gives up. A block that is not cut and
+    /// has no readable beginning keeps its whole mark.
+    pub fn stranded_bytes(&self) -> u64 {
+        let (others, end) = self.blocks.split_at(self.blocks.len() - self.end().len());
+        let shortened = others.iter().filter(|own| own.kept > 0 && !own.is_accepted);
+        shortened.chain(end).map(LostBlock::stranded_bytes).sum()
+    }
+
+    /// Stops an acceptance that would give up more than a person could see in the `listed` loss.
+    pub fn limit_to(&mut self, listed: &Self) {
+        let length = |file: &Self| file.cut_to().unwrap_or(u64::MAX);
+        let has_grown =
+            length(self) < length(listed) || self.stranded_bytes() > listed.stranded_bytes();
+        if let Some(last) = self.blocks.last_mut().filter(|_| has_grown) {
+            last.obstacle.get_or_insert(Obstacle::Grown);
+        }
+    }
+
     /// Lets the cut of blocks up to this stamp wait for their DataNodes. No other acceptance has to
     /// wait, because it ends when they return.
     pub fn postpone_cut(&mut self, inherited_stamp: u64) {
@@ -81,6 +111,7 @@ impl LostFile {
 
 #[cfg(test)]
 mod tests {
+    use metafs_namespace::block_backup::{Piece, PieceList};
     use metafs_namespace::blocks::{Block, FileBlock};
 
     use super::*;
@@ -118,5 +149,30 @@ mod tests {
         assert_eq!(["l", ".l", ".l.", "p.", "pr", "pa"].map(cuts), [0; 6]);
         assert_eq!(["o", "l.o", "lp", "pp", "ro", "ao"].map(cuts), [1; 6]);
         assert_eq!([".lo", "lpl", "ppo"].map(cuts), [2; 3]);
+    }
+
+    /// The first block has three pieces, of which the one that starts at `kept` is damaged.
+    fn damaged(blocks: &str, kept: u64) -> LostFile {
+        let piece = |(start, end)| Piece { block: 0, line: 1, start, end };
+        let (mut lost, pieces) = (file(blocks), [(0, 2), (2, 7), (7, 10)].map(piece).to_vec());
+        let list = PieceList { era: 0, pieces, valid: 10, damaged_from: Some(kept) };
+        lost.blocks[0].row.set_pieces(Some(list));
+        lost.blocks[0].kept = kept;
+        lost
+    }
+
+    #[test]
+    fn pieces_after_a_damaged_one_are_counted_unless_the_mark_keeps_them() {
+        assert_eq!([0, 2, 7].map(|kept| damaged("o", kept).stranded_bytes()), [8, 3, 0]);
+        assert_eq!([0, 2, 7].map(|kept| damaged("r", kept).stranded_bytes()), [0, 3, 0]);
+    }
+
+    #[test]
+    fn an_acceptance_gives_up_no_more_than_was_listed() {
+        for (blocks, listed, found) in [("o", 2, 2), ("o", 2, 7), ("o", 10, 7), ("r", 7, 2)] {
+            let mut lost = damaged(blocks, found);
+            lost.limit_to(&damaged(blocks, listed));
+            assert_eq!(lost.plan().is_empty(), found < listed);
+        }
     }
 }

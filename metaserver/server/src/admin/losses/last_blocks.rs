@@ -20,6 +20,9 @@ use crate::admin::{AdminError, AdminState, parse};
 
 /// Limit of files in an answer about lost ends.
 const MAX_FILES: usize = 200;
+/// The answers of these routes cannot show such bytes.
+const STRANDED: &str = "the cut would give up objects after a damaged one, which may be intact. \
+                        metactl losses lists them, and accepts that";
 
 /// Whether [`BlockOp::GiveUp`] takes the last block of a file.
 pub(super) fn can_give_up(lost: &LostFile) -> bool {
@@ -44,6 +47,7 @@ pub async fn give_up(
     let reason = match found.await?.and_then(|lost| lost.last().cloned()) {
         None => "a DataNode or the store has its bytes",
         Some(LostBlock { obstacle: Some(obstacle), .. }) => obstacle.text(),
+        Some(last) if last.stranded_bytes() > 0 => STRANDED,
         Some(last) => return cut(&admin, &last).await.map(|()| Json(describe(&last))),
     };
     let message = format!("the last block of {path} was not given up: {reason}");
@@ -70,6 +74,9 @@ pub async fn lost_ends(
         return Err(AdminError::new(ErrorCode::Unavailable, message));
     }
     if cuts {
+        if blocks.iter().any(|last| last.stranded_bytes() > 0) {
+            return Err(AdminError::new(ErrorCode::Conflict, STRANDED));
+        }
         for last in &blocks {
             cut(&admin, last).await?;
         }

@@ -82,7 +82,12 @@ impl Selection {
     ) -> Result<Vec<Entry>, RowsError> {
         let (premises, mut found) = (self.premises(view)?, Vec::new());
         for entry in page {
-            found.extend(known.lost_file(view, entry.lost.file, premises, Instant::now())?);
+            if let Some(mut lost) =
+                known.lost_file(view, entry.lost.file, premises, Instant::now())?
+            {
+                lost.limit_to(&entry.lost);
+                found.push(lost);
+            }
         }
         self.entries(view, known, found)
     }
@@ -132,7 +137,7 @@ impl Selection {
         can_record: bool,
     ) -> Entry {
         let is_outside = own.as_ref().is_some_and(|(_, path)| !is_selected(path, &self.top));
-        let cut_to = lost.end().first().map(|own| own.offset + own.kept);
+        let cut_to = lost.cut_to();
         let is_plain_cut = cut_to.is_some() && lost.blocks.len() == 1 && can_give_up(&lost);
         let obstacle = lost
             .obstacle()
@@ -143,6 +148,7 @@ impl Selection {
             block: lost.blocks.first().map(|own| own.row.block.to_string()).unwrap_or_default(),
             state: if lost.is_accepted() { LossState::AcceptedBefore } else { LossState::Lost },
             obstacle: obstacle.map(str::to_owned),
+            stranded_bytes: lost.stranded_bytes(),
             ..FileLoss::default()
         };
         let mut paths = Vec::new();
