@@ -159,6 +159,17 @@ pub struct ProblemReport {
     pub seconds: u64,
 }
 
+impl ProblemReport {
+    /// Whether a store has answered a write with an error that says nothing about reads.
+    ///
+    /// Only the message tells: one job can both read and write, and workers report nothing else.
+    pub fn is_refused_write(&self) -> bool {
+        use Problem::{PermissionDenied, QuotaExceeded, Throttled};
+        matches!(self.kind, Throttled | QuotaExceeded | PermissionDenied)
+            && self.message.starts_with("cannot write to ")
+    }
+}
+
 /// What the upload is doing. Starting: it examines what is in the store. WaitingForOwner:
 /// another cluster owns the backup and is alive. TakingOver: it takes the backup over from its
 /// previous owner. Backfill: it writes the base backup. Tailing: it writes the journal of

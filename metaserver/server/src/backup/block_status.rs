@@ -205,7 +205,11 @@ fn combine(
         tiered_tree_count: recorded.tree_count,
         verified_ms: verification.verified_ms,
         verifying: is_watched && (verification.is_requested || verification.is_running),
-        problem: counts.problem.into_iter().chain(own_problem).max_by_key(|own| own.seconds),
+        problem: counts
+            .problem
+            .into_iter()
+            .chain(own_problem)
+            .max_by_key(|own| (!own.is_refused_write(), own.seconds)),
         ..counts
     }
 }

@@ -59,8 +59,8 @@ pub(super) fn check(blocks: &BlockBackupStatus, is_read_only: bool, found: &mut 
 }
 
 fn check_errors(blocks: &BlockBackupStatus, found: &mut Found) {
-    if let Some(ProblemReport { kind, message, .. }) = lasting(blocks.problem.as_ref()) {
-        if blocks.only_in_store > 0 {
+    if let Some(problem @ ProblemReport { kind, message, .. }) = lasting(blocks.problem.as_ref()) {
+        if blocks.only_in_store > 0 && !problem.is_refused_write() {
             let subject = have(blocks.only_in_store);
             let text = format!("{subject} no replica, and the store has an error: {message}");
             found.add(Reason::StoredBlocksUnreadable, text);

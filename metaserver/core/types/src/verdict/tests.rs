@@ -321,3 +321,15 @@ fn each_reason_is_in_the_manual_and_its_runbook_exists() {
         assert!(runbook.exists() || reason.level() == Level::Notice, "{reason:?}");
     }
 }
+
+#[test]
+fn a_store_that_only_refuses_writes_makes_no_block_unreadable() {
+    let with = |kind: &str, message: &str| {
+        let problem = json!({"kind": kind, "message": message, "seconds": 5});
+        with_blocks(json!({"onlyInStore": 1, "problem": problem}))
+    };
+    assert_eq!(with("Throttled", "cannot write to s3://b"), [BackupFailing]);
+    let both = [StoredBlocksUnreadable, BackupFailing];
+    assert_eq!(with("Throttled", "cannot read s3://b"), both);
+    assert_eq!(with("Unreachable", "cannot write to s3://b"), both);
+}

@@ -9,6 +9,8 @@ use crate::block_set::BlockSet;
 #[derive(Debug, Default)]
 pub(super) struct Failures {
     blocks: BlockSet,
+    /// Those with another failure than a refused write, which must not hide theirs.
+    severe: BlockSet,
     /// The last failure, and since when some block has been failing.
     last: Option<(Problem, String, Instant)>,
 }
@@ -19,10 +21,16 @@ impl Failures {
             tracing::warn!(block = id, message, "a job of the block backup has failed");
         }
         self.blocks.insert(id);
-        self.last = Some((kind, message, self.last.take().map_or(now, |(.., since)| since)));
+        let problem = ProblemReport { kind, message, seconds: 0 };
+        self.severe.set(id, !problem.is_refused_write());
+        if self.severe.is_empty() || self.severe.contains(id) {
+            let since = self.last.take().map_or(now, |(.., since)| since);
+            self.last = Some((kind, problem.message, since));
+        }
     }
 
     pub fn remove(&mut self, id: u64) {
+        self.severe.remove(id);
         if self.blocks.remove(id) && self.blocks.is_empty() {
             self.last = None;
         }
@@ -39,5 +47,21 @@ impl Failures {
     pub fn report(&self, now: Instant) -> Option<ProblemReport> {
         let (kind, message, _) = self.last.clone()?;
         Some(ProblemReport { kind, message, seconds: self.age(now).as_secs() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refused_write_does_not_hide_a_failing_read() {
+        let (mut failures, now) = (Failures::default(), Instant::now());
+        failures.insert(1, Problem::Throttled, "cannot read a".into(), now);
+        for expected in ["cannot read a", "cannot write to b"] {
+            failures.insert(2, Problem::Throttled, "cannot write to b".into(), now);
+            assert_eq!(failures.report(now).unwrap().message, expected);
+            failures.remove(1);
+        }
     }
 }

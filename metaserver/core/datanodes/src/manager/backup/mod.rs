@@ -436,7 +436,10 @@ impl Backup {
             uploaded_blocks: self.uploaded.0,
             uploaded_bytes: self.uploaded.1,
             repaired_blocks: self.repaired,
-            problem: self.store_failures.report(now).or_else(|| self.archived.problem(now)),
+            problem: [self.store_failures.report(now), self.archived.problem(now)]
+                .into_iter()
+                .flatten()
+                .min_by_key(metafs_types::ProblemReport::is_refused_write),
             transfer_problem: self.transfer_failures.report(now),
             ..BlockBackupStatus::default()
         };
