@@ -1,8 +1,8 @@
 //! Advises after a restore whose files may be incomplete.
 
-use metafs_admin_api::{LossRequest, LossState};
+use metafs_admin_api::{FileLoss, LossRequest, LossState};
 use metafs_namespace::Settings;
-use metafs_types::{RecoveryStatus, Status, moment};
+use metafs_types::{CompleteTime, RecoveryStatus, Status, moment};
 
 use crate::cluster_client::ClusterClient;
 
@@ -12,7 +12,11 @@ const MOVED: &str = "This backup has no complete time, but the location from whi
 /// Names a file whose loss was accepted before the restore, as no count includes such files.
 pub async fn accepted_losses(cluster: &ClusterClient) -> Option<String> {
     let page = cluster.leader().await.ok()?.1.losses(&LossRequest::default(), false).await.ok()?;
-    let path = &page.files.iter().find(|loss| loss.state == LossState::AcceptedBefore)?.path;
+    name_accepted(&page.files)
+}
+
+fn name_accepted(files: &[FileLoss]) -> Option<String> {
+    let path = &files.iter().find(|loss| loss.state == LossState::AcceptedBefore)?.path;
     Some(format!(
         "Losses that were accepted earlier are not counted, such as that of {path:?}. \
          `metactl losses --all` lists them.\n"
@@ -27,12 +31,18 @@ pub async fn offer(
 ) -> Option<String> {
     let Some((text, complete)) = restore.offer().zip(restore.offered_time()) else {
         let was_moved = !status.backup.as_ref()?.blocks.as_ref()?.former_eras.is_empty();
-        let has_lost = restore.blocks?.files_with_lost_blocks > 0;
-        return (was_moved && has_lost && restore.complete.is_none()).then(|| MOVED.to_owned());
+        return (was_moved && lacks_offer(restore)).then(|| MOVED.to_owned());
     };
     let settings = async { cluster.leader().await.ok()?.1.settings().await.ok() }.await;
     let members = Vec::from_iter(status.members.values().map(|own| own.member.admin.as_str()));
     Some(format!("{text}\n{}", command(&settings.unwrap_or_default(), &members, complete.time_ms)))
+}
+
+/// Whether the restore would offer a complete time, if its backup had one.
+fn lacks_offer(restore: &RecoveryStatus) -> bool {
+    let complete = Some(CompleteTime { time_ms: 0, open_files: true });
+    let with_time = RecoveryStatus { complete, ..restore.clone() };
+    restore.complete.is_none() && with_time.offered_time().is_some()
 }
 
 fn command(settings: &Settings, members: &[&str], time_ms: i64) -> String {
@@ -63,6 +73,8 @@ fn quote(word: &str) -> String {
 #[cfg(test)]
 mod tests {
     use metafs_namespace::settings::{BackupMode, BackupSettings, BackupUrl};
+    use metafs_types::RestoredBlocks;
+    use serde_json::json;
 
     use super::*;
 
@@ -74,5 +86,35 @@ mod tests {
         let expected =
             "metactl restore 's3://b/p?region=r' --at 1970-01-01T00:00:00Z a:1 '[::1]:1'\n";
         assert!(text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn under_the_operator_the_offer_has_lines_for_the_manifest() {
+        let settings = Settings { roles_managed_by: Some("demo".into()), ..Settings::default() };
+        let text = command(&settings, &[], 1500);
+        assert!(text.starts_with("Delete demo "), "{text}");
+        assert!(text.ends_with("targetTime: \"1970-01-01T00:00:01.5Z\"\n"), "{text}");
+    }
+
+    #[test]
+    fn the_former_location_is_advised_unless_all_files_are_known_to_be_whole() {
+        let progress = json!({ "rowsDone": 1, "rowsTotal": 1, "percent": 100, "rowsPerSecond": 0 });
+        let advises = |blocks: Option<RestoredBlocks>| {
+            let status = json!({ "state": "Finished", "progress": progress, "blocks": blocks });
+            lacks_offer(&serde_json::from_value::<RecoveryStatus>(status).unwrap())
+        };
+        let whole = RestoredBlocks::default();
+        let lost = RestoredBlocks { files_with_lost_blocks: 1, ..whole };
+        let open = RestoredBlocks { open_files: 1, ..whole };
+        assert!(!advises(Some(whole)));
+        assert_eq!([None, Some(lost), Some(open)].map(advises), [true; 3]);
+    }
+
+    #[test]
+    fn only_a_loss_that_was_accepted_earlier_is_named() {
+        let loss = |path: &str, state| FileLoss { path: path.into(), state, ..FileLoss::default() };
+        let files = [loss("/a", LossState::Lost), loss("/b\n", LossState::AcceptedBefore)];
+        assert_eq!(name_accepted(&files[..1]), None);
+        assert!(name_accepted(&files).unwrap().contains(r#"that of "/b\n"."#));
     }
 }

@@ -85,7 +85,12 @@ fn resolve(
 ) -> Result<i64, String> {
     let resolve = |text: &str| moment::resolve(text, now_ms, window.earliest_ms, window.latest_ms);
     match before {
-        None => resolve(doubtful_times::time_of(text)).map_err(|error| error.to_string()),
+        None => resolve(doubtful_times::time_of(text)).map_err(|error| {
+            match moment::parse(doubtful_times::time_of(text), now_ms) {
+                Ok(_) => error.to_string(),
+                Err(_) => format!("{error}. The word \"complete\" names its latest complete time"),
+            }
+        }),
         Some(before) => resolve(&moment::show(before.time_ms)).map_err(|error| {
             format!(
                 "{error}. The target has left the window during this restore, and cannot change \

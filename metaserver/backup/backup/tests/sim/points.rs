@@ -47,6 +47,7 @@ async fn a_point_outlasts_base_backups_and_leaders_and_expires_after_the_next_on
     assert_eq!(site.contents().await.complete, Some(first.time()));
     assert_eq!(leader.status.borrow().pins[0].index, first.index);
     assert_eq!(restore(&site, "complete ").await.unwrap(), state);
+    assert!(restore(&site, "compelte").await.unwrap_err().contains("The word \"complete\""));
 
     let (_, later) = record(&mut leader, &points, 1).await;
     for time_ms in [first.time_ms, first.time_ms / 1000 * 1000] {

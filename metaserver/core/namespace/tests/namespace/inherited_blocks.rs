@@ -6,7 +6,8 @@ use metafs_namespace::command::{BlockOp, RestoreAction};
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::settings::TablestoreMode::{AsyncUpload, Disabled, Recovery};
 use metafs_namespace::settings::{
-    BackupSettings, BackupUrl, BlockBackupSettings, DirectoryLocation, Hours, INHERIT_TIERING,
+    BackupSettings, BackupUrl, BlockBackupSettings, DirectoryLocation, Hours, INHERIT_OPTIONS,
+    INHERIT_TIERING,
 };
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Format, Op, Settings};
@@ -220,5 +221,19 @@ fn format_5_holds_back_the_interval_but_not_the_block_backup() {
         let mut settings = at(BUCKET, AsyncUpload, every(Some(seconds)));
         assert_eq!(settings.limit_to(Format::V5).len(), held_back);
         assert_eq!(settings.blocks(), Some(&enabled()));
+    }
+}
+
+#[test]
+fn a_restore_inherits_only_a_longer_retention_of_replaced_backups() {
+    for (hours, expected) in [(0, 24), (100, 100)] {
+        let (mut former, mut first) =
+            (at(BUCKET, Disabled, Some(original())), at(BUCKET, Recovery, None));
+        former.backup.as_mut().unwrap().replaced_backup_retention_hours = hours;
+        first.inherit.push(INHERIT_OPTIONS.into());
+        let mut source = source(Format::V6, BUCKET);
+        set(&mut source, former);
+        let section = settings(&restored(&source, first)).backup().unwrap();
+        assert_eq!(section.replaced_backup_retention_hours, expected);
     }
 }
