@@ -130,6 +130,10 @@ impl UploadStatus {
         self.withdrawn = meta.points.withdrawn.clone().filter(|_| is_own);
         self.history_ms = meta.history.retention_ms;
         self.verification.last_success_ms = findings.last_success_ms;
+        self.set_damage(findings);
+    }
+
+    pub(crate) fn set_damage(&mut self, findings: &Findings) {
         self.verification.damage = findings.damage.as_ref().map(|damage| BackupDamage {
             found_ms: damage.found_ms,
             message: damage.message.clone(),

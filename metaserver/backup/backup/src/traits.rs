@@ -18,7 +18,7 @@ use tokio::sync::{oneshot, watch};
 
 use crate::frame::{Position, Totals};
 use crate::inspect::Backup;
-use crate::meta::{Clocks, Cluster, HISTORY, Point, Target};
+use crate::meta::{Clocks, Cluster, FoundDamage, HISTORY, Point, Target};
 use crate::pack::Change;
 use crate::timeline::RestorePoint;
 
@@ -61,6 +61,12 @@ pub trait Source: Send + Sync + 'static {
     /// # Errors
     /// If it cannot be replicated now. This is not fatal: the upload saves it again later.
     async fn save_upload_progress(&self, progress: UploadProgress) -> Result<(), ReplicaError>;
+
+    /// Replicates the known damage if it has changed, for [`crate::UploadConfig::damage`].
+    ///
+    /// # Errors
+    /// As [`Self::save_upload_progress`].
+    async fn save_damage(&self, damage: Option<FoundDamage>) -> Result<(), ReplicaError>;
 }
 
 /// The argument of [`Source::read`].

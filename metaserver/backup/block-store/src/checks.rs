@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::mem::take;
 use std::time::Duration;
 
+use metafs_namespace::backup::known_damage::Alarm;
 use serde::{Deserialize, Serialize};
 
 use crate::inventory::MAX_LOST;
@@ -149,12 +150,32 @@ impl Checks {
         }
     }
 
+    /// What the next leader must know, even if the store has recorded nothing.
+    pub fn alarm(&self) -> Alarm {
+        Alarm {
+            is_withdrawing: false,
+            needs_sample: self.is_alarmed,
+            needs_full_read: self.level() > 1 || (self.is_alarmed && self.read.is_some()),
+            lost_history: self.lost_history.clone().into_iter().collect(),
+        }
+    }
+
+    /// Adds the [`Self::alarm`] of a former leader.
+    pub fn resume(&mut self, alarm: &Alarm) {
+        self.is_alarmed |= alarm.needs_sample;
+        self.is_sampling |= alarm.needs_full_read;
+        self.has_further_damage |= alarm.needs_full_read;
+        for &(block, until_ms) in &alarm.lost_history {
+            // The store may be another one by now.
+            self.is_history_due |= self.lost_history.insert(block, until_ms).is_none();
+        }
+    }
+
     /// Adds what was due in another era or at another address. A full read starts again.
     pub fn take_over(&mut self, before: &Self) {
-        let was_reading = before.is_alarmed && before.read.is_some();
-        self.is_alarmed |= before.is_alarmed;
-        self.is_sampling |= before.is_sampling || was_reading;
-        self.has_further_damage |= before.has_further_damage || was_reading;
+        self.resume(&before.alarm());
+        self.is_sampling |= before.is_sampling;
+        self.has_further_damage |= before.has_further_damage;
         self.namespace_ms = before.namespace_ms.or(self.namespace_ms);
         self.requested = self.requested.max(before.requested);
         self.is_history_due |= before.is_history_due;
@@ -198,6 +219,30 @@ mod tests {
         }
         checks.request_read(5);
         assert_eq!(checks.start(6), None);
+    }
+
+    #[test]
+    fn the_alarm_alone_carries_the_checks_and_the_losses_over_failovers() {
+        let fail_over = |former: &Checks| {
+            let (mut next, mut stored) = (Checks::default(), Checks::default());
+            next.resume(&former.alarm());
+            stored.take_over(&next);
+            stored
+        };
+        for has_further_damage in [false, true] {
+            let mut checks = Checks::default();
+            checks.set_lost_history([(1, 9)].into());
+            checks.start(1);
+            if has_further_damage {
+                checks.add_damage();
+                checks.end_sample(1);
+            }
+            let mut checks = fail_over(&fail_over(&checks));
+            assert_eq!(checks.start(2), Some(Check::Sample));
+            checks.end_sample(2);
+            assert_eq!(checks.read.is_some(), has_further_damage);
+            assert_eq!(checks.alarm().lost_history, [(1, 9)]);
+        }
     }
 
     #[test]

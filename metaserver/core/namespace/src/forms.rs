@@ -6,6 +6,7 @@
 use metafs_format::{Feature, Form, FormError, form};
 
 use crate::acl::AclEntry;
+use crate::backup::known_damage::KnownDamage;
 use crate::backup::moves::BackupMove;
 use crate::backup::{RestoreState, UploadProgress};
 use crate::block_backup::{BlockBackupOp, Era, FormerHome, Home, Line, Mark};
@@ -16,9 +17,9 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    DIFFERENCES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, PIECES,
-    RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS,
-    TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    COMPLETE_TIME, DIFFERENCES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT,
+    OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SNAPSHOTS,
+    STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -92,6 +93,7 @@ form!(Home { 1 => place });
 form!(Jump);
 form!(KeptTotals);
 form!(Keys { 1 => hdfs since MOVE_IN });
+form!(KnownDamage);
 form!(Lease);
 form!(Box<Line>);
 form!(Lost);
@@ -196,6 +198,7 @@ impl Form for Op {
             Op::Blocks(BlockOp::AcceptLosses(_) | BlockOp::ForgetLosses(_)) => Some(LOSSES),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Adopt(_))) => Some(ADOPTION),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Move { .. })) => Some(BACKUP_MOVE),
+            Op::Blocks(BlockOp::Backup(BlockBackupOp::NoteDamage(_))) => Some(COMPLETE_TIME),
             Op::Blocks(BlockOp::Backup(
                 BlockBackupOp::SetPieces(_) | BlockBackupOp::RecordFlushed(_),
             )) => Some(PIECES),

@@ -31,14 +31,6 @@ pub(crate) fn known_damage(server: &ServerState) -> Option<&'static str> {
     (is_damaged || server.block_backup().has_known_damage()).then_some(OBJECTS_DAMAGED)
 }
 
-/// Whether the store may have a complete time that is not withdrawn.
-pub(crate) fn may_be_promised(server: &ServerState, node: &Replica) -> bool {
-    let backup = server.backup();
-    is_expected(node)
-        && (backup.points.withdrawal().is_some()
-            || backup.upload().is_none_or(|own| own.blocks.is_none() || own.complete.is_some()))
-}
-
 pub(super) fn complete_status(server: &ServerState, node: &Replica) -> Option<CompleteStatus> {
     if !is_expected(node) {
         return None;

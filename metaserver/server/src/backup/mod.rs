@@ -5,6 +5,7 @@
 //! status.
 
 pub(crate) mod access;
+pub(crate) mod alarm;
 mod block_status;
 pub(crate) mod complete_status;
 mod existing_backup;
@@ -276,7 +277,11 @@ async fn run_task(
         }
         Task::Upload(backup) => {
             let hours = u64::from(backup.replaced_backup_retention_hours);
+            let address = backup.address();
+            let inherited = alarm::inherit(&replica.server, &replica.node, &address);
+            let Some(damage) = cancel.run_until_cancelled(inherited).await else { return };
             let config = UploadConfig {
+                damage,
                 takeover: backup.takeover,
                 witness,
                 replace_backup_of: backup.replace_backup_of.clone(),

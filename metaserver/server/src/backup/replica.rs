@@ -8,14 +8,16 @@ use bytes::Bytes;
 use metafs_backup::{
     ChangeLogCoverage, Clocks, ReplicaError, Snapshot, SnapshotRead, Source, Totals,
 };
+use metafs_namespace::backup::known_damage::{DamageNote, FoundDamage};
 use metafs_namespace::backup::{self, UploadProgress};
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::block_ids::Counters;
+use metafs_namespace::features::COMPLETE_TIME;
 use metafs_namespace::{Format, Op, Rows, RowsError, View, keys};
 use metafs_store::SnapshotRows;
 use tokio::sync::watch;
 
-use super::totals;
+use super::{alarm, totals};
 use crate::replica::Replica;
 use crate::state::ServerState;
 
@@ -90,6 +92,15 @@ impl Source for LeaderReplica {
 
     async fn save_upload_progress(&self, progress: UploadProgress) -> Result<(), ReplicaError> {
         self.propose(Op::RecordUpload(progress)).await
+    }
+
+    async fn save_damage(&self, damage: Option<FoundDamage>) -> Result<(), ReplicaError> {
+        let next = damage.map(|own| (self.server.backup().uploads_to.borrow().clone(), own));
+        let saved = self.node.view(|view| view.known_damage()).flatten().map_err(unreadable)?;
+        if saved.namespace == next || !self.node.format().has(COMPLETE_TIME) {
+            return Ok(());
+        }
+        self.propose(alarm::note(DamageNote::Namespace(next))).await
     }
 }
 

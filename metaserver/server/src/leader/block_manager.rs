@@ -17,7 +17,7 @@ use metafs_namespace::settings::TablestoreMode;
 use metafs_namespace::{Action, Op, RowsError, View};
 
 use super::runner::{Duty, Member, Step, Term};
-use crate::backup::complete_status::may_be_promised;
+use crate::backup::alarm;
 use crate::replica::Replica;
 use crate::state::ServerState;
 use crate::state::block_ids::leader_term;
@@ -101,7 +101,7 @@ fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
     // Unlike `applied_index`, this rises only after the changes of blocks are published.
     let index = *node.applied().borrow();
     BackupFacts {
-        is_alarm_unsaved: is_alarm_unsaved || (!is_foreign && may_be_promised(server, node)),
+        is_alarm_unsaved,
         has_known_damage: server.block_backup().has_known_damage(),
         opens_no_era: !eras.ok().flatten().is_some_and(may_open),
         is_unverified: verification.verified_ms.is_none() || verification.error.is_some(),
@@ -155,6 +155,10 @@ async fn advance(
     *manager = Some(running);
     server.block_backup().planned.notify_waiters();
     jump(server, node, term).await?;
+    if !proposals.is_empty() {
+        // A repaired mark would hide the damage from the next leader.
+        alarm::try_to_replicate(server, node).await;
+    }
     join_all(proposals.into_iter().map(|op| propose(server, Op::Blocks(op)))).await;
     Ok(has_more)
 }

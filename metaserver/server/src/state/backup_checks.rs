@@ -30,10 +30,21 @@ pub(crate) struct Findings {
     pub recalled: Option<(String, Ledger)>,
     /// The [`Checks::level`] before the last attempt to write the ledger.
     pub saved_level: u8,
+    /// The term in which the checks have resumed the replicated alarm.
+    pub alarm_term: Option<u64>,
     /// A task runs the checks. Without one, no alarm could end.
     pub is_watched: bool,
     /// Either part has damage that is not repaired yet.
     is_damaged: bool,
+}
+
+/// What the leader of a term saw when it last looked for a reason to withdraw the complete time.
+#[derive(Debug, Default)]
+pub(crate) struct SeenDamage {
+    pub term: Option<u64>,
+    /// See [`metafs_datanodes::complete::PointReport::damages`].
+    pub count: u64,
+    pub is_damaged: bool,
 }
 
 impl Findings {

@@ -39,6 +39,8 @@ pub(crate) struct BlockBackup {
     pub verification: Mutex<Verification>,
     /// Lock it before `verification`. See also [`ServerState::backup_findings`].
     pub findings: Mutex<super::backup_checks::Findings>,
+    /// It stays locked while the alarm is replicated, so that no older alarm follows a newer one.
+    pub seen_damage: tokio::sync::Mutex<super::backup_checks::SeenDamage>,
     pub garbage: Mutex<GarbageReport>,
     pub home: Mutex<HomeReport>,
     pub gate: PointGate,
@@ -125,6 +127,7 @@ impl BlockBackup {
             planned: Notify::new(),
             verification: Mutex::default(),
             findings: Mutex::default(),
+            seen_damage: Default::default(),
             garbage: Mutex::default(),
             home: Mutex::default(),
             gate: PointGate::default(),

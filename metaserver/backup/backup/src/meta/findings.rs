@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+pub use metafs_namespace::backup::known_damage::FoundDamage;
 use serde::{Deserialize, Serialize};
 
 /// Time from damage to the next verification. Until then the status and the alert show it.
@@ -13,18 +14,6 @@ pub struct Findings {
     pub last_success_ms: Option<i64>,
     /// It stays until a verification succeeds.
     pub damage: Option<FoundDamage>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FoundDamage {
-    pub found_ms: i64,
-    pub message: String,
-    /// The base backup that must be replaced; `None`: the damage is in an earlier one.
-    pub base: Option<u128>,
-    /// The chain that must not be continued; `None`: its journal is intact.
-    pub chain: Option<u64>,
-    /// The verification before this one found damage, too.
-    pub is_repeated: bool,
 }
 
 impl Findings {

@@ -18,6 +18,7 @@ mod full_store;
 mod garbage;
 mod heartbeat;
 mod journal;
+mod known_damage;
 mod lag;
 mod lost_batches;
 mod points;
@@ -42,7 +43,8 @@ use tokio_util::sync::CancellationToken;
 use crate::frame::DamagedRow;
 use crate::inspect::{Backup, contents};
 use crate::meta::{
-    Activity, Cluster, DEFAULT_REPLACED_RETENTION, Findings, Meta, Owner, Target, millis,
+    Activity, Cluster, DEFAULT_REPLACED_RETENTION, Findings, FoundDamage, Meta, Owner, Target,
+    millis,
 };
 use crate::owner::{Claim, Ownership, OwnershipError, foreign_table, read_meta};
 use crate::pack::{MAX_BLOB, RowTooLarge};
@@ -86,6 +88,8 @@ pub struct UploadConfig {
     pub verify_interval: Option<Duration>,
     /// True requests a verification. The upload resets it once the status shows that one runs.
     pub verify_requested: watch::Sender<bool>,
+    /// What a former leader has saved with [`Source::save_damage`].
+    pub damage: Option<FoundDamage>,
     /// Asks for points, and confirms or withdraws them.
     pub points: PointExchange,
     /// A person has accepted that the states before this time lack objects. Heartbeats record it.
@@ -135,6 +139,7 @@ impl UploadConfig {
             object_retention: None,
             verify_interval: None,
             verify_requested: watch::Sender::default(),
+            damage: None,
             points: PointExchange::default(),
             losses_accepted_ms: watch::Sender::new(0),
             scratch: std::env::temp_dir(),
@@ -247,7 +252,13 @@ async fn upload(
             publish.send_modify(|status| status.outage = f)
         });
         status.send_modify(|s| s.verification.interval_ms = config.verify_interval.map(millis));
-        let findings = Mutex::<Findings>::default();
+        let findings =
+            Mutex::new(Findings { last_success_ms: None, damage: config.damage.clone() });
+        if config.damage.is_some() {
+            // A verification may succeed before the first write of the metadata row.
+            config.points.withdraw(NAMESPACE_DAMAGED);
+            status.send_modify(|status| status.set_damage(&findings.lock()));
+        }
         let replacements = Mutex::<Replacements>::default();
         let known = (&findings, &replacements);
         loop {
@@ -280,6 +291,7 @@ async fn upload(
                 status.complete = None;
                 (status.verification.running_percent, status.verification_outage) = (None, None);
             });
+            known_damage::announce(&*source, &findings, &status).await;
             let pause = match end {
                 SessionEnd::BackupExists(Backup { summary, .. }) => {
                     tracing::warn!(

@@ -13,7 +13,7 @@ use crate::status::UploadStatus;
 use crate::store::{Expect, Key, OperationError, Row, Store};
 use crate::traits::Source;
 
-use super::{UploadConfig, points};
+use super::{UploadConfig, known_damage, points};
 
 /// The end of the journal: all batches up to here are committed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -111,6 +111,7 @@ impl Session<'_> {
 
     /// Changes the metadata row. Each write is also a heartbeat, and has the end of the journal.
     pub async fn update(&self, change: impl Fn(&mut Meta)) -> Result<Meta, OwnershipError> {
+        known_damage::announce(self.source, self.findings, self.status).await;
         let journal_end = *self.journal_end.borrow();
         let (epoch, applied) = (self.ownership.epoch(), self.status.borrow().applied);
         let (trusted_ms, eras) = (self.trusted_ms(), self.source.eras());
@@ -164,6 +165,7 @@ impl Session<'_> {
         });
         self.meta.send_replace(meta.clone());
         self.config.points.mark_written(&written.lock());
+        known_damage::save(self.source, self.findings).await;
         Ok(meta)
     }
 

@@ -22,7 +22,7 @@ use crate::traits::{ChangeLogCoverage, ReplicaError, Source};
 
 use super::former_cluster::{extend_claim, included_backup};
 use super::session::{JournalEnd, SessionStart};
-use super::{SessionEnd, UploadConfig, existing_backup};
+use super::{SessionEnd, UploadConfig, existing_backup, known_damage};
 
 /// Takes the ownership, and finds out where the journal continues.
 pub async fn take_over<'a>(
@@ -51,7 +51,7 @@ pub async fn take_over<'a>(
     let foreign = |damage| SessionEnd::Foreign(foreign_table(&damage));
     let replaces_former =
         extend_claim(store, retrier, config, &mut claim).await.map_err(foreign)?;
-    let (_, damaged_meta) = metadata::read(store, retrier).await.map_err(foreign)?;
+    let (_, mut damaged_meta) = metadata::read(store, retrier).await.map_err(foreign)?;
     let set_phase = |phase, owner| status.send_if_modified(|s| s.set_phase(phase, owner, None));
     // A cluster that has owned the backup is fenced instead.
     let witness = config.witness.as_ref().filter(|_| saved.epoch == 0);
@@ -72,6 +72,14 @@ pub async fn take_over<'a>(
         return Err(SessionEnd::Foreign(StoreError { kind, message }));
     }
     set_phase(UploadPhase::TakingOver, None);
+    // The next write repairs the row, after which no other leader could find its damage.
+    if let Some(own) = before.as_ref().filter(|meta| meta.is_backup_of(&config.cluster))
+        && let Some(damage) = damaged_meta.take()
+    {
+        findings.lock().adopt(&own.history.findings);
+        findings.lock().add((config.now_ms)(), damage.to_string(), None, None);
+        known_damage::announce(source, findings, status).await;
+    }
     let taken =
         Ownership::take(store, retrier, &claim, before.as_deref(), retrier.random.nonce()).await;
     let ownership = taken.map_err(foreign)?.ok_or(SessionEnd::Retry)?;

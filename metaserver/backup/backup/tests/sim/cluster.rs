@@ -12,6 +12,7 @@ use metafs_backup::{
 };
 use metafs_format::Format;
 use metafs_namespace::backup::UploadProgress;
+use metafs_namespace::backup::known_damage::FoundDamage;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::keys::{row_hash, table};
 use parking_lot::Mutex;
@@ -66,6 +67,7 @@ pub struct History {
     /// How far the leader's clock is ahead of the real time.
     pub skew_ms: i64,
     pub uploads_blocks: bool,
+    pub damage: Option<FoundDamage>,
 }
 
 impl History {
@@ -90,6 +92,7 @@ impl History {
             jumped_ms: None,
             skew_ms: 0,
             uploads_blocks: false,
+            damage: None,
         }
     }
 
@@ -208,6 +211,13 @@ impl Source for Replica {
         tokio::task::yield_now().await;
         let applied = *self.applied.borrow();
         read(&View { history: self.history.clone(), applied });
+        Ok(())
+    }
+
+    async fn save_damage(&self, damage: Option<FoundDamage>) -> Result<(), ReplicaError> {
+        let mut history = self.history.lock();
+        self.check_leader(&history)?;
+        history.damage = damage;
         Ok(())
     }
 

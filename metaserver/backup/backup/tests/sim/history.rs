@@ -41,7 +41,7 @@ pub struct Leader {
     pub rng: SeededRng,
     pub replica: Arc<Replica>,
     pub status: watch::Receiver<UploadStatus>,
-    verify_requested: watch::Sender<bool>,
+    pub verify_requested: watch::Sender<bool>,
     _task: AbortOnDropHandle<metafs_backup::UploadOutcome>,
 }
 

@@ -17,6 +17,7 @@ async fn lead(site: &Site, history: &SharedHistory) -> (Leader, PointExchange) {
     let points = PointExchange::default();
     let mut leader = site.lead(history, |config| {
         (config.points, config.object_retention) = (points.clone(), Some(Duration::ZERO));
+        config.damage.clone_from(&history.lock().damage);
     });
     leader.until(UploadStatus::synced).await;
     (leader, points)
@@ -95,4 +96,28 @@ async fn accepted_losses_of_the_history_outlast_the_leader_and_free_no_object() 
     leader.write_for(30).await;
     let objects = site.contents().await.blocks.unwrap();
     assert_eq!((objects.from_ms, objects.horizon.index), (until_ms, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn damage_that_the_store_refuses_to_record_shows_at_once_and_outlasts_the_leader() {
+    let (site, history) = (Site::new(), cluster("a", Format::NEWEST));
+    let (mut leader, points) = lead(&site, &history).await;
+    record(&mut leader, &points, 1).await;
+    sleep(MINUTE).await;
+    site.store.server.lock().refuses_writes = true;
+    let intact = site.store.server.lock().rows.clone();
+    site.damage(|area| matches!(area, Area::Base(_)));
+    leader.verify_requested.send_replace(true);
+    leader.until(|status| status.verification.damage.is_some()).await;
+    drop(leader);
+    // The next leader cannot find the damage again.
+    site.store.server.lock().rows = intact;
+    assert!(site.contents().await.complete.is_some());
+    site.store.server.lock().refuses_writes = false;
+
+    let (mut leader, _) = lead(&site, &history).await;
+    assert_eq!(leader.status.borrow().complete, None);
+    assert!(leader.verify().await.damage.is_none());
+    assert_eq!(site.contents().await.complete, None);
+    assert_eq!(history.lock().damage, None);
 }

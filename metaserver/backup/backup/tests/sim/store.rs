@@ -17,12 +17,16 @@ pub type Rows = BTreeMap<Key, Row>;
 pub struct Server {
     pub rows: Rows,
     pub exists: bool,
+    pub refuses_writes: bool,
     /// Called after every change.
     pub on_change: Option<OnChange>,
 }
 
 impl Server {
     pub fn put(&mut self, key: Key, row: Row, expect: Expect) -> Result<(), OperationError> {
+        if self.refuses_writes {
+            return Err(StoreErrorKind::Rejected.error("the store is read-only").into());
+        }
         let tag_now = self.rows.get(&key).map(|row| row.tag);
         let holds = match expect {
             Expect::Anything => true,

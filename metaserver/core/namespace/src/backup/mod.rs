@@ -5,6 +5,7 @@
 pub mod admission;
 mod backed_up_settings;
 mod inherited_blocks;
+pub mod known_damage;
 pub mod moves;
 mod open_files_interval;
 mod ops;

@@ -19,6 +19,7 @@ pub use self::lines::{Coverage, Line, Prefix};
 pub use self::lookup::Lookup;
 pub use self::pieces::{MAX_PIECES, Piece, PieceList};
 pub use self::points::{DropCause, Dropped};
+use crate::backup::known_damage::DamageNote;
 use crate::backup::moves::MoveStep;
 use crate::blocks::Block;
 use crate::settings::{BackupSettings, BlockPlace};
@@ -89,6 +90,8 @@ pub enum BlockBackupOp {
     RecordFlushed(Vec<Prefix>),
     /// It fails unless the last move of the backup has started at this time.
     Move { started_ms: i64, step: MoveStep },
+    /// Records damage of the backup, or its end, for the next leader.
+    NoteDamage(Box<DamageNote>),
 }
 
 /// The eras of a namespace, and what its settings say about them.

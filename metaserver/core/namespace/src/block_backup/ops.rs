@@ -20,6 +20,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             BlockBackupOp::RecordFlushed(lengths) => self.record_flushed(lengths)?,
             BlockBackupOp::Move { started_ms, step } => self.advance_move(*started_ms, step)?,
+            BlockBackupOp::NoteDamage(note) => self.note_damage(note)?,
             BlockBackupOp::ApplyTiers => self.apply_tiers()?,
             BlockBackupOp::SetDraining(false) => self.state.drain_started_ms = None,
             BlockBackupOp::SetDraining(true) => {

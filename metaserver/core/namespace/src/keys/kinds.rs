@@ -113,6 +113,8 @@ kinds! {
         UPLOAD_KEY = b"\x00uploaded", Cluster;
         /// Key of [`crate::backup::moves::BackupMove`].
         BACKUP_MOVE_KEY = b"\x00backupmove", Cluster;
+        /// Key of [`crate::backup::known_damage::KnownDamage`].
+        KNOWN_DAMAGE_KEY = b"\x00knowndamage", Cluster;
         /// Key of [`crate::blocks::BlockPool`].
         ///
         /// It is not in the checksum, but in exports and in the backup: DataNodes only serve a

@@ -18,6 +18,7 @@ mod hidden_names;
 mod inherited_blocks;
 mod inode_ids;
 mod inode_paths;
+mod known_damage;
 mod limits;
 mod model;
 mod move_in;

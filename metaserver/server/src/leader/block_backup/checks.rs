@@ -12,7 +12,7 @@ use tokio::time::sleep;
 
 use super::{INTERVAL, sweep};
 use crate::backup::access::Access;
-use crate::backup::complete_status::OBJECTS_DAMAGED;
+use crate::backup::alarm;
 use crate::leader::runner::Member;
 use crate::state::now_ms;
 
@@ -145,10 +145,8 @@ async fn compare_history(member: &Member, depth: Depth) -> Result<(), StoreError
         // A file may still have such a block, and a DataNode its replica.
         let ids = Vec::from_iter(lost.keys().copied());
         member.server.backup_findings().checks.set_lost_history(lost);
-        if !ids.is_empty() && member.server.block_backup().has_known_damage() {
-            // The alarm may end before another task looks.
-            member.server.backup().points.withdraw(OBJECTS_DAMAGED);
-        }
+        // The alarm may end before another task looks.
+        alarm::try_to_replicate(&member.server, &member.node).await;
         read_blocks(member, ids).await?;
     }
     member.server.backup_findings().checks.is_history_due = false;

@@ -109,11 +109,8 @@ impl LedgerKeeper {
     async fn save(&mut self, member: &Member, shelf: &Shelf, term: u64) -> anyhow::Result<()> {
         let shared = member.server.block_backup();
         let present = |saved: &Ledger| {
-            let is_withdrawing = member.server.backup().points.withdrawal().is_some();
             let findings = shared.findings.lock();
-            let (mut checks, object_bytes) = (findings.checks.clone(), findings.object_bytes);
-            // The next leader must repeat a withdrawal that has not reached the store.
-            checks.is_alarmed |= is_withdrawing;
+            let (checks, object_bytes) = (findings.checks.clone(), findings.object_bytes);
             Ledger { checks, object_bytes, term: saved.term, serial: saved.serial }
         };
         let Some((subject, recalled)) = shared.findings.lock().recalled.clone() else {

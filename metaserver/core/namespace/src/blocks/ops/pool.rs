@@ -66,6 +66,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             BlockOp::Backup(op @ BlockBackupOp::ApplyTiers) => {
                 self.if_allowed(Action::CleanUp, |batch| batch.change_block_backup(op))
             }
+            BlockOp::Backup(op @ BlockBackupOp::NoteDamage(_)) => self.change_block_backup(op),
             BlockOp::Backup(op) => {
                 self.if_allowed(Action::Maintain, |batch| batch.change_block_backup(op))
             }
