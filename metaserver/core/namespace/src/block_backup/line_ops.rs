@@ -8,7 +8,24 @@ use crate::blocks::{Block, BlockOwner, FileBlock};
 use crate::features::PIECES;
 use crate::keys::{self, ERAS_KEY, JUMPS_KEY};
 use crate::path::resolve::Tree;
-use crate::{Batch, Failure, Rows, RowsError};
+use crate::{Batch, Failure, Rows, RowsError, View};
+
+impl<R: Rows + ?Sized> View<'_, R> {
+    /// Whether a block that was opened for an append must not grow under its present stamp.
+    ///
+    /// At format 5, the stamp and the length name an object. After a restore or a reset of the
+    /// volumes, another history may have used that name. Later formats begin a line instead.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn needs_new_stamp(&self, row: &FileBlock) -> Result<bool, RowsError> {
+        if self.format().has(PIECES) || !row.is_being_written() {
+            return Ok(false);
+        }
+        let (eras, jumped) = (self.eras()?, self.jumps()?.last().map_or(0, |jump| jump.to.stamp));
+        Ok(!eras.all.is_empty() && row.line_stamp() <= jumped.max(eras.inherited_stamp()))
+    }
+}
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(crate) fn records_lines(&mut self) -> Result<bool, RowsError> {

@@ -15,8 +15,8 @@ use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Action, ErrorKind, FsError, Reply, path};
 
 use super::blocks::{self, opened_inode};
-use super::convert;
 use super::located::Locator;
+use super::{convert, new_stamp};
 use crate::call::{Call, CallResult, decode, encode};
 use crate::datanodes::{self, REPORT_TIMEOUT};
 use crate::error::RpcError;
@@ -111,11 +111,17 @@ pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     check_last_block(call, &path, &holder, new_block).await?;
     let mutation =
         if new_block && call.backend().applied(|view| Ok(view.format()))?.has(APPEND_NEW_BLOCK) {
-            Mutation::AppendNewBlock { path, holder }
+            Mutation::AppendNewBlock { path: path.clone(), holder: holder.clone() }
         } else {
-            Mutation::Append { path, holder, create: None }
+            Mutation::Append { path: path.clone(), holder: holder.clone(), create: None }
         };
-    let stat = call.write_at_most_once(mutation).await?.into_opened().ok();
+    let mut stat = call.write_at_most_once(mutation.clone()).await?.into_opened().ok();
+    while let Some(inode) = stat.as_ref().map(|status| status.inode)
+        && Box::pin(new_stamp::renew(call, inode, &holder)).await?
+    {
+        check_last_block(call, &path, &holder, new_block).await?;
+        stat = call.write(mutation.clone()).await?.into_opened().ok();
+    }
     let mut block = stat.as_ref().and_then(|status| last_block(call, status, new_block));
     if let Some(block) = block.as_mut().filter(|_| !new_block) {
         // The reply may be one from the retry cache, for which no permission was checked.

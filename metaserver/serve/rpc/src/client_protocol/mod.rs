@@ -19,6 +19,7 @@ mod files;
 mod images;
 mod inotify;
 mod located;
+mod new_stamp;
 mod open_files;
 mod read;
 mod read_grants;

@@ -334,3 +334,45 @@ fn a_replica_that_has_lost_measured_bytes_in_a_restart_does_not_cut_the_others()
     cluster.run(20);
     assert_eq!((row(&cluster, id).is_finished(), row(&cluster, id).block.length), (true, 100));
 }
+
+#[test]
+fn at_format_5_a_recovery_keeps_an_append_from_using_the_name_of_a_forgotten_one() {
+    let open = |cluster: &mut Cluster, id| {
+        assert!(cluster.is_cleared());
+        cluster
+            .mutate(Mutation::Append { path: path(id), holder: holder(), create: None })
+            .unwrap();
+        cluster.view().needs_new_stamp(&row(cluster, id)).unwrap()
+    };
+    for is_restored in [false, true] {
+        let (mut cluster, mut store) = (Cluster::with_format(1, Format::V5), Store::default());
+        let id = cluster.write(1, &[0], false);
+        enable(&mut cluster);
+        store.run(&mut cluster, 5);
+        let rows = cluster.rows.clone();
+        assert!(!open(&mut cluster, id));
+        cluster.finish(id, &[0], false);
+        store.run(&mut cluster, 5);
+        wipe(&mut cluster);
+        if is_restored {
+            restore_at(Format::V5, &mut cluster, &rows, |new| set_mode(new, BackupMode::Recovery));
+        } else {
+            cluster.reset(rows);
+        }
+        enable(&mut cluster);
+        store.run(&mut cluster, 30);
+        assert!(open(&mut cluster, id));
+        let by_id = format!("/.reserved/.inodes/{}", cluster.stored(id).unwrap().file);
+        cluster.mutate(Mutation::RecoverLease { path: by_id, holder: holder() }).unwrap();
+        store.run(&mut cluster, 20);
+        assert!(!open(&mut cluster, id) && !cluster.view().is_cut_back(id).unwrap());
+        cluster.finish(id, &[0], false);
+        assert_eq!(saved(&cluster, &store, id), cluster.written[&id].slice(..100));
+        store.run(&mut cluster, 10);
+        assert_eq!(saved(&cluster, &store, id), cluster.written[&id]);
+        // Nor does the forgotten object stand in for a lost one.
+        let line = row(&cluster, id).line_stamp();
+        store.objects.retain(|name, _| name.piece.line != line);
+        assert!(!store.has(&cluster.view().eras().unwrap(), &row(&cluster, id), false));
+    }
+}
