@@ -1,7 +1,8 @@
 //! Tracks the open blocks that end where their objects end.
 //!
-//! That holds if their DataNodes are gone, and for all that were open at a restored complete time.
-//! The latter have lost nothing of that time, so the leader closes their files by itself.
+//! That holds if their DataNodes are gone or have lost flushed bytes, and for all that were open at
+//! a restored complete time. The latter have lost nothing of that time, so
+//! the leader closes their files by itself.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +10,7 @@ use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::command::BlockOp;
 
 use super::Context;
+use crate::ReplicaState;
 use crate::block_set::BlockSet;
 use crate::job_board::JobBoard;
 use crate::manager::round::Round;
@@ -30,11 +32,15 @@ impl Context {
         if !self.has_pieces || !block.is_open() {
             return false;
         }
+        let may_be_cut = block.recovery.is_some() && block.stored_length() < block.extent();
         let has = |own: &Holder| {
-            own.standing.is_live && own.condition(&block.block) != Condition::Outdated
+            let is_short = own.replica.state == ReplicaState::WaitingForRecovery
+                && own.replica.length < block.extent();
+            own.standing.is_live
+                && own.condition(&block.block) != Condition::Outdated
+                && !(may_be_cut && is_short)
         };
-        let may_lack_mark = self.is_inherited(block)
-            || (block.recovery.is_some() && block.stored_length() < block.extent());
+        let may_lack_mark = self.is_inherited(block) || may_be_cut;
         block.ends_at_flushed(self.flushed_through)
             || (block.is_growing() && may_lack_mark && !holders.iter().any(has))
     }
@@ -80,8 +86,9 @@ impl Ends {
             && objects::stored_length(block, Some(board)) >= block.extent();
         self.blocks.insert(id);
         self.whole.set(id, is_whole);
-        // A recovery would add later bytes, or drop a block whose objects are not marked yet.
-        self.held.set(id, is_whole || (!is_probed && context.is_inherited(block)));
+        // A recovery would add later bytes, or drop bytes whose objects are not marked yet.
+        let asks_store = context.is_enabled || context.is_inherited(block);
+        self.held.set(id, is_whole || (!is_probed && asks_store));
         if is_whole && round.may_command && !context.is_restored {
             self.to_close.insert(id, block.block);
         }

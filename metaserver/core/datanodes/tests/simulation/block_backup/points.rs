@@ -7,10 +7,11 @@ use metafs_namespace::settings::{Hours, Settings, UndeleteSettings};
 use metafs_namespace::undelete::Undelete;
 use metafs_namespace::{Mutation, Op};
 
-use super::blocks;
 use super::marks::with_block;
 use super::pieces::flush;
 use super::store::Store;
+use super::{blocks, take_jobs};
+use crate::clients::path;
 use crate::cluster::{Cluster, DEAD_AFTER};
 
 /// The rows of a point, each with the bytes that a restore must give.
@@ -178,4 +179,46 @@ fn damage_gives_the_point_up_even_if_it_is_repaired_at_once() {
     let report = cluster.known().point_report().unwrap();
     assert_eq!((report.damages, report.is_damaged), (1, false));
     assert_next_point_is_stored(&mut cluster, &mut store);
+}
+
+/// Lets the only replica lose its end in a restart, and recovers the lease.
+fn recover_short_replica(cluster: &mut Cluster, id: u64, length: u64) {
+    let datanode = &mut cluster.datanodes[0];
+    datanode.disk.get_mut(&id).unwrap().length = length;
+    datanode.contents.get_mut(&id).unwrap().truncate(length as usize);
+    datanode.kill();
+    datanode.is_down = false;
+    cluster.run(10);
+    cluster.mutate(Mutation::RecoverLease { path: path(id), holder: "other".into() }).unwrap();
+    cluster.run(20);
+}
+
+#[test]
+fn a_recovery_below_the_measured_length_gives_the_point_up() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.begin(1, &[0]);
+    flush(&mut cluster, id);
+    take_point(&cluster);
+    recover_short_replica(&mut cluster, id, 60);
+    store.run(&mut cluster, 40);
+    assert_eq!(cluster.stored(id).unwrap().block.block.length, 60);
+    assert_next_point_is_stored(&mut cluster, &mut store);
+}
+
+#[test]
+fn a_recovery_of_short_replicas_keeps_stored_bytes_whose_mark_a_failover_has_lost() {
+    let (mut cluster, mut store, _) = with_block();
+    let id = cluster.begin(1, &[0]);
+    flush(&mut cluster, id);
+    cluster.run(5);
+    for job in take_jobs(cluster.known()) {
+        store.work(&mut cluster, &job);
+    }
+    assert_eq!((store.objects.len(), cluster.stored(id).unwrap().block.mark), (2, None));
+    cluster.elect(1);
+    super::inform(&mut cluster);
+    recover_short_replica(&mut cluster, id, 60);
+    store.run(&mut cluster, 90);
+    let block = cluster.stored(id).unwrap().block.block;
+    assert_eq!(cluster.datanodes[0].read(block), Some(cluster.written[&id].clone()));
 }
