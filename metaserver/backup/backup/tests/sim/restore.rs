@@ -35,7 +35,7 @@ pub fn source_id(plan: &Plan) -> String {
 
 /// A separate store without faults.
 pub fn copy_of(rows: Rows, rng: &SeededRng) -> Arc<Client> {
-    let server = Arc::new(Mutex::new(Server { rows, exists: true, on_change: None }));
+    let server = Arc::new(Mutex::new(Server { rows, exists: true, ..Server::default() }));
     Arc::new(Client { server, network: Network::new(rng, Faults::default()) })
 }
 

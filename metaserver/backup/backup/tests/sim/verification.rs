@@ -19,7 +19,7 @@ use crate::sim::rng::SeededRng;
 use crate::sim::store::{Client, Rows, Server};
 
 fn client(rows: Rows, faults: Faults) -> Client {
-    let server = Arc::new(Mutex::new(Server { rows, exists: true, on_change: None }));
+    let server = Arc::new(Mutex::new(Server { rows, exists: true, ..Server::default() }));
     Client { server, network: Network::new(&SeededRng::new(1), faults) }
 }
 

@@ -23,7 +23,7 @@ impl Manager {
         // In a read-only cluster, the row cannot record what the store has.
         let is_known = self.forecast.is_none()
             && !round.awaits_reports
-            && !self.backup.ends.holds(row.block.id);
+            && !(self.backup.ends.holds(row.block.id) && row.line_stamp() <= state.inherited_stamp);
         is_known
             && row.stored_length() < row.extent()
             && !objects::has_usable_replica(row, holders)
