@@ -9,6 +9,15 @@ use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, path};
 use super::Datanodes;
 
 impl Datanodes {
+    /// Whether a live DataNode has a newer or longer replica, which a recovery would prefer.
+    pub fn has_later_replica(&self, block: &Block, now: Instant) -> bool {
+        let holders = self.state.read().holders(block.id, now);
+        holders.iter().filter(|own| own.standing.is_live).any(|own| {
+            (own.replica.generation_stamp, own.replica.length)
+                > (block.generation_stamp, block.length)
+        })
+    }
+
     /// Records that a client has asked to close the file of an unfinished block (`recoverLease`).
     ///
     /// This leader may then give the block up if it is empty, and its DataNodes never register.

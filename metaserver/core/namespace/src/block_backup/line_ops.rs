@@ -11,7 +11,7 @@ use crate::path::resolve::Tree;
 use crate::{Batch, Failure, Rows, RowsError, View};
 
 impl<R: Rows + ?Sized> View<'_, R> {
-    /// Whether a block that was opened for an append must not grow under its present stamp.
+    /// Whether a block must not grow under its present stamp.
     ///
     /// At format 5, the stamp and the length name an object. After a restore or a reset of the
     /// volumes, another history may have used that name. Later formats begin a line instead.
@@ -19,7 +19,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// # Errors
     /// If rows cannot be read.
     pub fn needs_new_stamp(&self, row: &FileBlock) -> Result<bool, RowsError> {
-        if self.format().has(PIECES) || !row.is_being_written() {
+        if self.format().has(PIECES) {
             return Ok(false);
         }
         let (eras, jumped) = (self.eras()?, self.jumps()?.last().map_or(0, |jump| jump.to.stamp));

@@ -166,6 +166,9 @@ async fn check_last_block(
     if datanodes.wait_for_replica(&block, REPORT_TIMEOUT).await
         && datanodes.has_live_replica(&block, Instant::now())
     {
+        if !new_block && block.length < file.block_size {
+            new_stamp::check(call, &last, holder)?;
+        }
         return Ok(());
     }
     // A replica that is readable but not good is about to be reported, or to be cut back.

@@ -4,6 +4,7 @@
 
 use std::time::{Duration, Instant};
 
+use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::command::Mutation;
 use metafs_namespace::reply::FileEnd;
 use metafs_namespace::{ErrorKind, FsError};
@@ -17,9 +18,22 @@ const HADOOP_CLIENT: &str = "DFSClient_";
 const TIMEOUT: Duration = Duration::from_secs(40);
 const INTERVAL: Duration = Duration::from_millis(50);
 
+/// Refuses an append if [`renew`] would give the file the bytes of another history's replica.
+pub(super) fn check(call: &Call<'_>, last: &FileBlock, holder: &str) -> Result<(), FsError> {
+    let (backend, block) = (call.backend(), last.block);
+    if !holder.starts_with(HADOOP_CLIENT)
+        && backend.applied(|view| Ok(view.needs_new_stamp(last)?))?
+        && backend.datanodes().has_later_replica(&block, Instant::now())
+    {
+        let message = format!("{block} still has a replica from before a restore; retry");
+        return Err(FsError::new(ErrorKind::Retriable, message));
+    }
+    Ok(())
+}
+
 /// Recovers the lease that `holder` has just got, if the last block needs a new stamp.
 /// Returns true if the file must be opened again.
-pub(super) async fn renew(call: &mut Call<'_>, inode: u64, holder: &str) -> Result<bool, RpcError> {
+pub(super) async fn renew(call: &Call<'_>, inode: u64, holder: &str) -> Result<bool, RpcError> {
     if holder.starts_with(HADOOP_CLIENT) {
         return Ok(false);
     }
@@ -43,7 +57,9 @@ pub(super) async fn renew(call: &mut Call<'_>, inode: u64, holder: &str) -> Resu
 
 fn writer_of_old_stamp(call: &Call<'_>, inode: u64) -> Result<Option<String>, FsError> {
     call.backend().applied(|view| match view.file_end(inode)? {
-        Some(FileEnd { file, last: Some(last), .. }) if view.needs_new_stamp(&last)? => {
+        Some(FileEnd { file, last: Some(last), .. })
+            if last.is_being_written() && view.needs_new_stamp(&last)? =>
+        {
             Ok(file.lease.map(|open| open.holder))
         }
         _ => Ok(None),

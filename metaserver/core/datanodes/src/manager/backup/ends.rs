@@ -1,8 +1,8 @@
 //! Tracks the open blocks that end where their objects end.
 //!
 //! That holds if their DataNodes are gone or have lost flushed bytes, and for all that were open at
-//! a restored complete time. The latter have lost nothing of that time, so
-//! the leader closes their files by itself.
+//! a restored complete time. The latter have lost nothing of that time, so the leader closes their
+//! files by itself.
 
 use std::collections::BTreeMap;
 

@@ -350,9 +350,12 @@ fn at_format_5_a_recovery_keeps_an_append_from_using_the_name_of_a_forgotten_one
         enable(&mut cluster);
         store.run(&mut cluster, 5);
         let rows = cluster.rows.clone();
+        let first = row(&cluster, id).block;
         assert!(!open(&mut cluster, id));
         cluster.finish(id, &[0], false);
         store.run(&mut cluster, 5);
+        let is_behind = |block| cluster.known().has_later_replica(&block, cluster.now);
+        assert_eq!([first, row(&cluster, id).block].map(is_behind), [true, false]);
         wipe(&mut cluster);
         if is_restored {
             restore_at(Format::V5, &mut cluster, &rows, |new| set_mode(new, BackupMode::Recovery));
