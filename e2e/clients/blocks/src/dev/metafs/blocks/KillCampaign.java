@@ -145,9 +145,12 @@ final class KillCampaign {
 
   /** Each verification lets the leader delete the objects that no file needs. */
   private Void keepVerifying(AtomicBoolean isOver) throws Exception {
+    List<String> causes =
+        new ArrayList<>(List.of("were not verified", "The leader uploads those again"));
+    // A store that comes back empty has lost the replaced blocks, until the history has passed them.
+    if (!cluster.isTiered) causes.add("of the history with a missing or changed object");
     while (!isOver.get()) {
-      // The store is away for a while, and may come back empty.
-      cluster.servers.change(VERIFY, "were not verified", "The leader uploads those again");
+      cluster.servers.change(VERIFY, causes.toArray(String[]::new));
       TimeUnit.SECONDS.sleep(2);
     }
     return null;
