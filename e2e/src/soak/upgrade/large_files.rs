@@ -9,11 +9,14 @@ use anyhow::{Context as _, ensure};
 use rand::rngs::StdRng;
 use rand::{RngCore as _, SeedableRng as _};
 
-use crate::cluster::TIMEOUT;
+use crate::cluster::{Cluster, SUPERUSER, TIMEOUT};
 use crate::wait::eventually;
 use crate::webhdfs;
 
 const BLOCK_SIZE: usize = 1 << 20;
+/// The length of a new file.
+const LENGTH: usize = BLOCK_SIZE + 1000;
+const APPENDED_BYTES: usize = 700;
 
 /// Time between two files. It limits the disk space of a long campaign.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -27,13 +30,15 @@ pub struct LargeFiles {
     failed: Vec<(u64, anyhow::Error)>,
     /// Number of the acknowledged files that were read back.
     checked: usize,
+    /// Number of the acknowledged files that were appended to. These are the oldest ones.
+    appended: usize,
 }
 
 impl LargeFiles {
     pub fn new(servers: webhdfs::Client) -> anyhow::Result<Self> {
         let datanodes = reqwest::Client::builder().no_proxy().timeout(TIMEOUT * 4).build()?;
         let (acknowledged, failed) = (Vec::new(), Vec::new());
-        Ok(Self { servers, datanodes, started: 0, acknowledged, failed, checked: 0 })
+        Ok(Self { servers, datanodes, started: 0, acknowledged, failed, checked: 0, appended: 0 })
     }
 
     pub async fn write_until(&mut self, stop: &AtomicBool) {
@@ -59,7 +64,7 @@ impl LargeFiles {
             // A DataNode may not have reported to a restarted server yet.
             let read = async || self.read(number).await.map(Some);
             let found = eventually(&path(number), TIMEOUT * 2, read).await?;
-            ensure!(found == content(number), "{} has other bytes", path(number));
+            ensure!(found == self.expected(number), "{} has other bytes", path(number));
             self.checked += 1;
         }
         Ok(())
@@ -70,10 +75,49 @@ impl LargeFiles {
         self.verify_new().await
     }
 
+    /// Writes one file, and appends to the oldest one without an append. That changes three blocks.
+    pub async fn write_and_append(&mut self) -> anyhow::Result<()> {
+        self.started += 1;
+        let number = self.started;
+        // The DataNodes may not have registered with a restarted server yet.
+        eventually(&path(number), TIMEOUT * 2, async || self.write(number).await.map(Some)).await?;
+        self.acknowledged.push(number);
+
+        let oldest = self.acknowledged[self.appended];
+        let location = self.locate("POST", oldest, "op=APPEND").await?;
+        let end = content(oldest, LENGTH + APPENDED_BYTES).split_off(LENGTH);
+        let response = self.datanodes.post(location).body(end).send().await?;
+        ensure!(response.status().is_success(), "append: {:.300}", response.text().await?);
+        self.appended += 1;
+        self.verify_new().await
+    }
+
+    /// Reads all files from a restored cluster with one server.
+    pub async fn verify_restored(&self, restored: &Cluster) -> anyhow::Result<()> {
+        let address = restored.server(0).webhdfs_address();
+        for &number in &self.acknowledged {
+            let path = path(number);
+            let url = format!("http://{address}/webhdfs/v1{path}?op=OPEN&user.name={SUPERUSER}");
+            let found = eventually(&path, TIMEOUT * 2, async || {
+                let response = self.datanodes.get(&url).send().await?;
+                ensure!(response.status().is_success(), "{:.300}", response.text().await?);
+                Ok(Some(response.bytes().await?))
+            })
+            .await?;
+            ensure!(found == self.expected(number), "{path} has other bytes");
+        }
+        Ok(())
+    }
+
+    fn expected(&self, number: u64) -> Vec<u8> {
+        let has_grown = self.acknowledged[..self.appended].contains(&number);
+        content(number, if has_grown { LENGTH + APPENDED_BYTES } else { LENGTH })
+    }
+
     async fn write(&mut self, number: u64) -> anyhow::Result<()> {
-        let query = format!("op=CREATE&replication=2&blocksize={BLOCK_SIZE}");
+        let query = format!("op=CREATE&overwrite=true&replication=2&blocksize={BLOCK_SIZE}");
         let location = self.locate("PUT", number, &query).await?;
-        let response = self.datanodes.put(location).body(content(number)).send().await?;
+        let response = self.datanodes.put(location).body(content(number, LENGTH)).send().await?;
         ensure!(response.status().is_success(), "{:.300}", response.text().await?);
         Ok(())
     }
@@ -99,8 +143,9 @@ fn path(number: u64) -> String {
     format!("/large/{number}")
 }
 
-fn content(number: u64) -> Vec<u8> {
-    let mut bytes = vec![0; BLOCK_SIZE + 1000];
+fn content(number: u64, length: usize) -> Vec<u8> {
+    let mut bytes = vec![0; LENGTH + APPENDED_BYTES];
     StdRng::seed_from_u64(number).fill_bytes(&mut bytes);
+    bytes.truncate(length);
     bytes
 }

@@ -4,13 +4,18 @@
 
 mod large_files;
 mod rounds;
+mod stored_blocks;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use metafs_admin_api::{Format, Phase, RecoveryState};
-use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::features::{BLOCK_BACKUP, PIECES};
+use metafs_namespace::settings::{
+    BackupSettings, BlockBackupSettings, DirectoryLocation, TablestoreMode,
+};
+use metafs_types::wall_clock::now_ms;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use rand::{Rng as _, SeedableRng as _};
@@ -20,9 +25,11 @@ use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::datanodes::{DataNodes, TEST_SETTINGS};
 use crate::hadoop::{Hadoop, Site};
 use crate::replication::{make_leader, send_snapshot};
-use crate::tablestore::{KEY_ID, KEY_SECRET, TablestoreEmulator, form_with_backup, restore_of};
+use crate::tablestore::{KEY_ID, KEY_SECRET, TablestoreEmulator, restore_of};
+use crate::wait::eventually;
 use crate::{archive, formats, volume};
 use rounds::{DATANODES, Rounds};
+use stored_blocks::{BACKUP_TIMEOUT, StoredBlocks};
 
 /// One with the old version, three for each rollout, and one for the raise.
 const ROUNDS: u32 = 11;
@@ -30,7 +37,6 @@ const ROUNDS: u32 = 11;
 const MIN_ROUND: Duration = Duration::from_secs(4);
 
 const TABLE_PREFIX: &str = "upgrade";
-const BACKUP_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Returns a summary.
 pub async fn run(seed: u64, length: Duration) -> anyhow::Result<String> {
@@ -59,13 +65,22 @@ async fn run_on(
     let dir = cluster.dir().context("no directory")?;
     let mut emulator = TablestoreEmulator::start(dir).await?;
     cluster.put_credentials(KEY_ID, KEY_SECRET)?;
-    cluster.put_tablestore(2, emulator.settings(TablestoreMode::AsyncUpload, TABLE_PREFIX)).await?;
+    let objects = dir.join("objects");
+    std::fs::create_dir(&objects)?;
+    let blocks = old_format.has(BLOCK_BACKUP).then(|| BlockBackupSettings {
+        enabled: true,
+        directory: Some(DirectoryLocation { path: objects.display().to_string() }),
+        ..BlockBackupSettings::default()
+    });
+    let stored = blocks.is_some().then(|| StoredBlocks::new(objects));
+    let backup = BackupSettings::from(emulator.settings(TablestoreMode::AsyncUpload, TABLE_PREFIX));
+    cluster.put_backup(2, BackupSettings { blocks: blocks.clone(), ..backup }).await?;
     let site = Site::new(&cluster.settings().nameservice, &cluster.hosts()).with(TEST_SETTINGS);
     let mut datanodes = DataNodes::new(Hadoop::configure(dir, site).await?, cluster.hosts())?;
     datanodes.start_all(DATANODES).await?;
     let mut random = StdRng::seed_from_u64(seed);
     let mut rounds =
-        Rounds::new(cluster, datanodes, random.random(), MIN_ROUND.max(length / ROUNDS))?;
+        Rounds::new(cluster, datanodes, stored, random.random(), MIN_ROUND.max(length / ROUNDS))?;
 
     rounds.run(cluster, "the old version", async |_| Ok(())).await?;
     let new = &Programs::Current;
@@ -82,7 +97,10 @@ async fn run_on(
             formats::wait_for(cluster, old_format).await?;
         }
     }
-    check_restore(cluster, &mut emulator, old).await.context("a restore by the old version")?;
+    for (version, programs) in [("old", old), ("new", new)] {
+        let result = check_restore(cluster, &mut emulator, blocks.clone(), &rounds, programs).await;
+        result.with_context(|| format!("a restore by the {version} version"))?;
+    }
 
     if old_format < Format::NEWEST {
         rounds.run(cluster, "the raise", async |cluster| raise(cluster, old).await).await?;
@@ -90,7 +108,12 @@ async fn run_on(
         let change = async |cluster: &mut Cluster| raise_to_same_format(cluster, old).await;
         rounds.run(cluster, "a raise to the same format", change).await?;
     }
-    check_restore(cluster, &mut emulator, new).await.context("a restore after the raise")?;
+    if blocks.is_some() {
+        wait_for_complete_time(cluster, old_format).await?;
+    }
+    check_restore(cluster, &mut emulator, blocks, &rounds, new)
+        .await
+        .context("a restore after the raise")?;
     rounds.finish(cluster).await
 }
 
@@ -181,10 +204,27 @@ async fn raise(cluster: &mut Cluster, old: &Programs) -> anyhow::Result<()> {
     outsider.kill().await
 }
 
-/// Restores a copy of the backup, so that the cluster remains the owner of its own.
+/// A block backup from before format 6 has not opted in to open files.
+async fn wait_for_complete_time(cluster: &Cluster, old_format: Format) -> anyhow::Result<()> {
+    let start_ms = now_ms();
+    let time = eventually("a complete time after all writes", BACKUP_TIMEOUT, async || {
+        let blocks = cluster.backup_status().await?.blocks;
+        let status = blocks.and_then(|blocks| blocks.complete).context("the status lacks it")?;
+        let time = status.restorable().filter(|time| time.time_ms >= start_ms);
+        time.map(Some).with_context(|| format!("{status:?}"))
+    })
+    .await?;
+    ensure!(time.open_files == old_format.has(PIECES), "the status says that {time}");
+    Ok(())
+}
+
+/// Restores a copy of the tables, so that the cluster remains the owner of its own. The restored
+/// cluster has no DataNodes, and only reads the directory of the blocks.
 async fn check_restore(
     cluster: &Cluster,
     emulator: &mut TablestoreEmulator,
+    blocks: Option<BlockBackupSettings>,
+    rounds: &Rounds,
     programs: &Programs,
 ) -> anyhow::Result<()> {
     let before = cluster.wait_until_converged().await?.namespace;
@@ -197,10 +237,15 @@ async fn check_restore(
 
     let copy = TablestoreEmulator::start_from(&tables, dir.path()).await?;
     let backup = restore_of(copy.settings(TablestoreMode::AsyncUpload, TABLE_PREFIX));
-    let options = Options { programs: programs.clone(), servers: 1, ..Options::default() };
-    let restored = form_with_backup(backup, options).await?;
+    let mut options = Options { programs: programs.clone(), servers: 1, ..Options::default() };
+    options.settings.set_backup(Some(BackupSettings { blocks, ..BackupSettings::from(backup) }));
+    let mut restored = Cluster::formed_with_credentials(options).await?;
     restored.wait_for_restore(RecoveryState::Finished, BACKUP_TIMEOUT).await?;
     let after = restored.wait_until_converged().await?.namespace;
     ensure!(before == after, "{before:?} became {after:?}");
+    if let Some(files) = rounds.stored_files() {
+        let result = files.verify_restored(&restored).await;
+        result.inspect_err(|_| restored.show_logs())?;
+    }
     Ok(())
 }

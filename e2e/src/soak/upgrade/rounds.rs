@@ -8,9 +8,11 @@ use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 
 use super::large_files::LargeFiles;
+use super::stored_blocks::StoredBlocks;
 use crate::cluster::{Cluster, TIMEOUT};
 use crate::datanodes::DataNodes;
 use crate::faults::{self, Fault};
+use crate::replication::make_leader;
 use crate::workload::{Endpoints, Recorder, Stats};
 
 const CLIENTS: usize = 4;
@@ -22,6 +24,8 @@ const FAULTS: [Fault; 6] =
 pub struct Rounds {
     datanodes: DataNodes,
     files: LargeFiles,
+    /// `None`: the old version has no block backup.
+    stored: Option<StoredBlocks>,
     recorders: Vec<Recorder>,
     random: StdRng,
     /// Duration of the faults of a round.
@@ -35,12 +39,14 @@ impl Rounds {
     pub fn new(
         cluster: &Cluster,
         datanodes: DataNodes,
+        stored: Option<StoredBlocks>,
         seed: u64,
         length: Duration,
     ) -> anyhow::Result<Self> {
         Ok(Self {
             datanodes,
             files: LargeFiles::new(cluster.client())?,
+            stored,
             recorders: Vec::new(),
             random: StdRng::seed_from_u64(seed),
             length,
@@ -61,6 +67,7 @@ impl Rounds {
             .await
             .with_context(|| format!("{name}: the round did not end within {timeout:?}"))?
             .context(name.to_owned())?;
+        self.check_uploads(cluster).await.with_context(|| format!("{name}: the block backup"))?;
         eprintln!("  {:>5} s  {name}: {clients}", self.start.elapsed().as_secs());
         self.clients += clients;
         Ok(())
@@ -105,12 +112,36 @@ impl Rounds {
         Ok(clients)
     }
 
+    /// Lets each running version lead while blocks are stored. The followers are the workers, so
+    /// a leader that is alone with its version has only workers of the other one.
+    async fn check_uploads(&mut self, cluster: &Cluster) -> anyhow::Result<()> {
+        let Some(stored) = &mut self.stored else { return Ok(()) };
+        let first = cluster.leader().await?;
+        let version = cluster.server(first).programs();
+        let other = cluster.servers().iter().position(|server| server.programs() != version);
+        for leader in std::iter::once(first).chain(other) {
+            make_leader(cluster, leader).await?;
+            stored.check(cluster, 0).await?;
+            self.files.write_and_append().await?;
+            stored.check(cluster, 3).await?;
+        }
+        Ok(())
+    }
+
+    /// The files whose bytes a restore must serve.
+    pub fn stored_files(&self) -> Option<&LargeFiles> {
+        self.stored.as_ref().map(|_| &self.files)
+    }
+
     /// Reads the files of all rounds once more. Returns a summary.
     pub async fn finish(mut self, cluster: &Cluster) -> anyhow::Result<String> {
         for recorder in &self.recorders {
             recorder.verify_again(&mut cluster.client()).await?;
         }
         self.files.verify_all().await?;
+        if let Some(stored) = &mut self.stored {
+            stored.check(cluster, 0).await?;
+        }
         let Self { recorders, steps, files, clients, .. } = &self;
         Ok(format!("{} rounds, {steps} steps, {files}; {clients}", recorders.len()))
     }
