@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use crate::bucket::{Bucket, MAX_DIRECTORIES, MAX_RESPONSE, Parts};
-use crate::staged::{self, Staged};
+use crate::staged::{self, Staged, if_found};
 
 /// Limits the calls that wait for a file system, so that one that hangs cannot take all threads.
 static CALLS: Semaphore = Semaphore::const_new(32);
@@ -58,13 +58,6 @@ fn kind(error: &io::Error) -> StoreErrorKind {
         // There are no hard links.
         ErrorKind::Unsupported => StoreErrorKind::Unsafe,
         _ => StoreErrorKind::Server,
-    }
-}
-
-pub fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
-    match result {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        result => result.map(Some),
     }
 }
 

@@ -12,6 +12,7 @@ mod any_store;
 mod bucket;
 mod clients;
 mod cloud;
+mod cloud_requests;
 mod directory;
 mod eras;
 mod failure;

@@ -11,8 +11,6 @@ use std::time::Duration;
 
 use metafs_backup::objects::IfExists;
 
-use crate::directory::if_found;
-
 /// The digits of the number. Version 0.3.0 counts from 1, and locks nothing.
 const DIGITS: usize = 20;
 /// Where no lock tells, a file is left over if it has not changed for so long.
@@ -68,6 +66,13 @@ impl Staged {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
             Err(error) => Err(error),
         }
+    }
+}
+
+pub fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
     }
 }
 

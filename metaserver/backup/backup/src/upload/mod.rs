@@ -9,7 +9,7 @@
 //! - [`heartbeat`] writes heartbeats into the metadata row.
 //! - [`lost_batches`] checks that the store still has the batches of each heartbeat.
 //! - [`size`] counts the bytes in the store.
-//! - [`points`] records the complete times.
+//! - [`point_writes`] records the complete times.
 //! - [`verification`] reads the backup from time to time, and has it replaced if it is damaged.
 
 mod base_backup;
@@ -21,6 +21,7 @@ mod journal;
 mod known_damage;
 mod lag;
 mod lost_batches;
+mod point_writes;
 mod points;
 mod session;
 pub(crate) mod size;
@@ -396,7 +397,7 @@ async fn run_session(
         ended = base_backup::run(&session) => ended,
         ended = heartbeat::run(&session) => ended,
         never = heartbeat::save_progress(&session) => never,
-        ended = Box::pin(points::run(&session)) => ended,
+        ended = Box::pin(point_writes::run(&session)) => ended,
         ended = Box::pin(lost_batches::run(&session)) => ended,
         ended = Box::pin(verification::run(&session)) => ended,
         never = Box::pin(size::run(&session)) => never,

@@ -2,22 +2,13 @@
 //!
 //! The leader's task for the complete time decides both, through a [`PointExchange`].
 
-use std::convert::Infallible;
-
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::block_ids::Counters;
+use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::time::Instant;
 
-use super::SessionEnd;
-use super::session::Session;
-use crate::meta::{Meta, Point, Points};
+use crate::meta::{Findings, Meta, Point, Points};
 use crate::traits::{ReplicaError, Snapshot};
-
-/// Points usually travel with the heartbeat. So many in a row get a write of their own.
-const BURST: u32 = 8;
-/// It takes so many heartbeats to earn another such write.
-const HEARTBEATS_PER_WRITE: u32 = 3;
 
 /// Why the findings of the upload withdraw the complete time.
 pub const NAMESPACE_DAMAGED: &str = "the backup of the namespace is damaged";
@@ -51,8 +42,8 @@ pub(super) struct Exchanged {
     /// With its last block id.
     pending: Option<(Point, u64)>,
     /// The next write of the metadata row takes these two. The flag says that the point is urgent.
-    confirmed: Option<(Point, bool)>,
-    withdrawal: Option<(u64, &'static str)>,
+    pub confirmed: Option<(Point, bool)>,
+    pub withdrawal: Option<(u64, &'static str)>,
 }
 
 /// Connects the leader's task for the complete time with the upload.
@@ -140,6 +131,10 @@ impl PointExchange {
         });
     }
 
+    pub(super) fn subscribe(&self) -> watch::Receiver<Exchanged> {
+        self.0.subscribe()
+    }
+
     async fn until(&self, holds: impl FnMut(&Exchanged) -> bool) {
         // It cannot fail, as this is a sender.
         self.0.subscribe().wait_for(holds).await.ok();
@@ -147,11 +142,15 @@ impl PointExchange {
 }
 
 /// Puts the news about points into the metadata row, and returns them.
-pub(super) fn record(session: &Session<'_>, eras: Option<&Eras>, meta: &mut Meta) -> Exchanged {
-    let exchange = &session.config.points;
+pub(super) fn record(
+    exchange: &PointExchange,
+    findings: &Mutex<Findings>,
+    eras: Option<&Eras>,
+    meta: &mut Meta,
+) -> Exchanged {
     let homes = meta.blocks.as_ref().zip(eras.and_then(Eras::home));
     let has_moved = homes.is_some_and(|(blocks, home)| !blocks.home().is_same(&home));
-    let damage = session.findings.lock().damage.is_some().then_some(NAMESPACE_DAMAGED);
+    let damage = findings.lock().damage.is_some().then_some(NAMESPACE_DAMAGED);
     if let Some(reason) = damage.or(has_moved.then_some("the blocks are moving to another store")) {
         exchange.forget();
         meta.points.withdraw(reason);
@@ -168,23 +167,4 @@ pub(super) fn record(session: &Session<'_>, eras: Option<&Eras>, meta: &mut Meta
         meta.points = Points::default();
     }
     news
-}
-
-/// Writes the metadata row for the news that should not wait for the next heartbeat.
-pub(super) async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
-    let price = session.config.heartbeat * HEARTBEATS_PER_WRITE;
-    let (mut news, mut paid_until) = (session.config.points.0.subscribe(), Instant::now());
-    loop {
-        let Exchanged { confirmed, withdrawal, .. } = news.borrow_and_update().clone();
-        let (latest, now) = (session.meta.borrow().latest_point(), Instant::now());
-        let changed =
-            confirmed.filter(|(point, _)| latest.is_none_or(|it| !it.has_state_of(point)));
-        if withdrawal.is_some() || changed.is_some_and(|(_, is_urgent)| is_urgent) {
-            session.update(|_| ()).await?;
-        } else if changed.is_some() && paid_until < now + price * BURST {
-            paid_until = paid_until.max(now) + price;
-            session.update(|_| ()).await?;
-        }
-        news.changed().await.ok();
-    }
 }

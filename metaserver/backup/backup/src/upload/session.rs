@@ -137,7 +137,8 @@ impl Session<'_> {
                     );
                 }
                 self.record_own_state(meta);
-                *written.lock() = points::record(self, eras.as_ref(), meta);
+                *written.lock() =
+                    points::record(&self.config.points, self.findings, eras.as_ref(), meta);
                 change(meta);
                 // The change may have completed the first backup of this cluster.
                 self.record_own_state(meta);
