@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use metafs_backup::status::UploadStatus;
 use metafs_backup::{Point, PointKind};
 use metafs_datanodes::complete::{Outlook, PointEnd, PointReport, PointState, Schedule, Turn};
+use metafs_namespace::Restriction;
 use metafs_types::UploadPhase;
 use tokio::time::timeout;
 
@@ -184,7 +185,8 @@ impl Points {
                     let gain = Duration::from_millis(point.time_ms.abs_diff(shown.time_ms));
                     interval.is_some_and(|interval| gain >= interval / 2)
                 });
-                let is_draining = matches!(node.view(|view| view.drain_started_ms()), Ok(Some(_)));
+                let restrictions = node.view(|view| view.restrictions()).flatten();
+                let is_draining = restrictions.is_ok_and(|all| all.contains(Restriction::Draining));
                 server.backup().points.confirm(is_measured || is_old || is_draining);
                 server.datanodes().end_point();
                 self.schedule.record_success(began, point.index);
