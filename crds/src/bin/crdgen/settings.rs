@@ -41,6 +41,7 @@ fn field(row: &Row) -> Option<[String; 4]> {
         Absence::Defaulted | Absence::Noted => "default",
         Absence::Inherited => "inherited",
         Absence::ResourceName => "the name of the resource",
+        Absence::NotBackedUp if row.name == "backup" => "partly inherited",
         Absence::NotBackedUp => "not backed up",
     };
     Some([code(row.name), code(row.path?), range.unwrap_or_default(), format!("{kept}{absence}")])
