@@ -2,7 +2,7 @@
 //!
 //! That holds if their DataNodes are gone or have lost flushed bytes, and for all that were open at
 //! a restored complete time. The latter have lost nothing of that time, so the leader closes their
-//! files by itself.
+//! files by itself. Any other restored block may end there too, so its recovery asks the store first.
 
 use std::collections::BTreeMap;
 
@@ -32,6 +32,29 @@ impl Context {
         if !self.has_pieces || !block.is_open() {
             return false;
         }
+        let may_have_more =
+            self.is_inherited(block) && block.is_growing() && block.recovery.is_some();
+        may_have_more || self.depends_on_store(block, holders)
+    }
+
+    /// Whether the recovery of such a block waits until the store was searched.
+    ///
+    /// With sufficient replicas, it waits neither for an archive, nor for a failing store that the
+    /// cluster has left: no loss would show that a person could accept.
+    pub(super) fn awaits_search(
+        &self,
+        block: &FileBlock,
+        holders: &[Holder],
+        (has_failed, is_archived): (bool, bool),
+    ) -> bool {
+        let has_left = || !self.is_enabled || self.eras.foreign().next().is_some();
+        let is_futile = is_archived || (has_failed && has_left());
+        (self.is_enabled || self.is_inherited(block))
+            && (!is_futile || self.depends_on_store(block, holders))
+    }
+
+    /// Whether the replicas of an open block cannot tell where it ends.
+    fn depends_on_store(&self, block: &FileBlock, holders: &[Holder]) -> bool {
         let may_be_cut = block.recovery.is_some() && block.stored_length() < block.extent();
         let has = |own: &Holder| {
             let is_short = own.replica.state == ReplicaState::WaitingForRecovery
@@ -73,12 +96,13 @@ impl Ends {
     }
 
     /// `is_probed`: a worker has read its objects, and the row has the result if it can.
+    /// `awaits_search`: see [`Context::awaits_search`].
     pub(super) fn insert(
         &mut self,
         (context, round): (&Context, &Round),
         board: &JobBoard,
         block: &FileBlock,
-        is_probed: bool,
+        (is_probed, awaits_search): (bool, bool),
     ) {
         let id = block.block.id;
         let is_whole = is_probed
@@ -87,8 +111,7 @@ impl Ends {
         self.blocks.insert(id);
         self.whole.set(id, is_whole);
         // A recovery would add later bytes, or drop bytes whose objects are not marked yet.
-        let asks_store = context.is_enabled || context.is_inherited(block);
-        self.held.set(id, is_whole || (!is_probed && asks_store));
+        self.held.set(id, is_whole || (!is_probed && awaits_search));
         if is_whole && round.may_command && !context.is_restored {
             self.to_close.insert(id, block.block);
         }

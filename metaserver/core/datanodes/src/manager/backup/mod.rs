@@ -296,7 +296,11 @@ impl Backup {
         let is_probed = probed.is_none_or(|block| self.is_probed(board, block, end.is_some()));
         self.unprobed.set(id, !is_probed);
         match end {
-            Some(block) => self.ends.insert((&self.context, round), board, block, is_probed),
+            Some(block) => {
+                let errors = (self.store_failures.contains(id), self.archived.blocks.contains(id));
+                let waits = self.context.awaits_search(block, holders, errors);
+                self.ends.insert((&self.context, round), board, block, (is_probed, waits));
+            }
             None => self.ends.remove(id),
         }
         let remainder = accepted.and_then(FileBlock::backed_up_part);

@@ -3,16 +3,17 @@
 use bytes::Bytes;
 use metafs_datanodes::complete::{PointEnd, PointState};
 use metafs_namespace::blocks::FileBlock;
-use metafs_namespace::settings::{Hours, Settings, UndeleteSettings};
+use metafs_namespace::settings::{BackupMode, Hours, Settings, UndeleteSettings};
 use metafs_namespace::undelete::Undelete;
 use metafs_namespace::{Mutation, Op};
 
 use super::marks::with_block;
 use super::pieces::flush;
 use super::store::Store;
-use super::{blocks, take_jobs};
+use super::{blocks, enable, take_jobs};
 use crate::clients::path;
 use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::restores::{restore, set_mode};
 
 /// The rows of a point, each with the bytes that a restore must give.
 type Promise = Vec<(FileBlock, Bytes)>;
@@ -221,4 +222,32 @@ fn a_recovery_of_short_replicas_keeps_stored_bytes_whose_mark_a_failover_has_los
     store.run(&mut cluster, 90);
     let block = cluster.stored(id).unwrap().block.block;
     assert_eq!(cluster.datanodes[0].read(block), Some(cluster.written[&id].clone()));
+}
+
+#[test]
+fn a_recovery_after_a_restore_keeps_later_pieces_and_waits_only_for_a_store_in_use() {
+    for (uses_store, length) in [(true, 200), (false, 120)] {
+        let (mut cluster, mut store, _) = with_block();
+        let id = cluster.begin(1, &[0]);
+        flush(&mut cluster, id);
+        store.run(&mut cluster, 5);
+        let rows = cluster.rows.clone();
+        flush(&mut cluster, id);
+        store.run(&mut cluster, 5);
+        let content = cluster.written[&id].slice(..length);
+        restore(&mut cluster, &rows);
+        store.run(&mut cluster, 20);
+        store.is_down = true;
+        match uses_store {
+            true => enable(&mut cluster),
+            false => set_mode(&mut cluster, BackupMode::Disabled),
+        }
+        recover_short_replica(&mut cluster, id, 120);
+        store.run(&mut cluster, 30);
+        assert_eq!(cluster.stored(id).unwrap().block.is_open(), uses_store);
+        store.is_down = false;
+        store.run(&mut cluster, 120);
+        let block = cluster.stored(id).unwrap().block.block;
+        assert_eq!(cluster.datanodes[0].read(block), Some(content));
+    }
 }
