@@ -140,17 +140,30 @@ async fn read_on(member: &Member, mut read: FullRead) -> Result<(), StoreError> 
 
 /// Checks the objects of earlier states, which only the backup of the namespace knows.
 async fn compare_history(member: &Member, depth: Depth) -> Result<(), StoreError> {
+    let before_ms = accepted_ms(member);
     let tally = take_inventory(member, depth).await?;
-    if let Some(Tally { lost, .. }) = tally {
+    if let Some(Tally { mut lost, .. }) = tally {
         // A file may still have such a block, and a DataNode its replica.
         let ids = Vec::from_iter(lost.keys().copied());
+        // What a person has accepted meanwhile would count as further damage.
+        let after_ms = accepted_ms(member);
+        lost.retain(|_, until_ms| after_ms <= before_ms || *until_ms > after_ms);
         member.server.backup_findings().checks.set_lost_history(lost);
         // The alarm may end before another task looks.
         alarm::try_to_replicate(&member.server, &member.node).await;
         read_blocks(member, ids).await?;
     }
-    member.server.backup_findings().checks.is_history_due = false;
+    // The inventory may have spent its limit on those losses.
+    let is_outdated = accepted_ms(member) > before_ms;
+    member.server.backup_findings().checks.is_history_due = is_outdated;
     Ok(())
+}
+
+/// The time up to which this server has accepted the losses of the history, and recorded that.
+fn accepted_ms(member: &Member) -> i64 {
+    let backup = member.server.backup();
+    let wished_ms = *backup.losses_accepted_ms.borrow();
+    backup.upload().map_or(0, |upload| upload.objects_from_ms().min(wished_ms))
 }
 
 /// `None`: this cluster has no backup whose marks can be read now.
