@@ -122,7 +122,12 @@ pub enum ServerAction {
     /// Kills the three servers, and empties their volumes.
     Destroy,
     /// After destroy, forms a new cluster with these lines of YAML as its settings.
-    Form { settings: String },
+    Form {
+        settings: String,
+        /// The format version. By default, the newest.
+        #[arg(long)]
+        format: Option<u32>,
+    },
 }
 
 fn setting(text: &str) -> Result<(String, String), &'static str> {

@@ -54,7 +54,7 @@ impl Servers {
         }
         let settings_file = dir.join("first-settings.yaml");
         let mut servers = Self { cluster, spare, options: options.clone(), settings_file };
-        servers.form(&options.settings).await?;
+        servers.form(&options.settings, None).await?;
         servers.cluster.wait_until_ready().await?;
         servers.cluster.wait_for_roles(if options.observer { &[2] } else { &[] }).await?;
         if options.block_pool {
@@ -103,7 +103,7 @@ impl Servers {
                 }
                 self.cluster.servers_mut().iter_mut().try_for_each(Server::wipe)
             }
-            ServerAction::Form { settings } => self.form(&settings).await,
+            ServerAction::Form { settings, format } => self.form(&settings, format).await,
         }
     }
 
@@ -115,7 +115,7 @@ impl Servers {
     }
 
     /// Uses `metactl`, which knows the defaults of the missing settings.
-    async fn form(&mut self, settings: &str) -> anyhow::Result<()> {
+    async fn form(&mut self, settings: &str, format: Option<u32>) -> anyhow::Result<()> {
         self.cluster.start_all().await?;
         let nameservice = &self.options.nameservice;
         let observers = serde_json::to_string(&self.cluster.settings().observers)?;
@@ -123,8 +123,9 @@ impl Servers {
         std::fs::write(&self.settings_file, text)?;
         let file = self.settings_file.display().to_string();
         let init = ["init", "--timeout", "60", "--settings", &file].map(String::from);
+        let format = format.map(|version| format!("--format={version}"));
         let names = self.cluster.servers().iter().map(Server::name);
-        self.cluster.metactl_ok(init.into_iter().chain(names)).await.map(drop)
+        self.cluster.metactl_ok(init.into_iter().chain(format).chain(names)).await.map(drop)
     }
 
     /// Makes the first call of a DataNode.

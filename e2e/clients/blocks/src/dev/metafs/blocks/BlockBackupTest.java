@@ -17,15 +17,18 @@ import java.nio.file.Files;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.CreateFlag;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
+import org.apache.hadoop.io.EnumSetWritable;
 import org.junit.Before;
 import org.junit.Test;
 
@@ -237,6 +240,64 @@ public class BlockBackupTest extends ClusterTest {
     servers.failOver();
     assertFiles();
     assertEquals(700, client.fs.getFileStatus(new Path("/appended")).getLen());
+  }
+
+  @Test
+  public void lossOfTheHistoryOutlastsTheLeaderUntilItIsAccepted() throws Exception {
+    cluster.addEmbedded(1);
+    backup.intervalSeconds = 1L;
+    backup.enable();
+    client.write("/deleted", 1, 700);
+    CompleteTime.await(servers);
+    backup.awaitStored();
+    var object = backup.objects(first("/deleted")).get(0);
+    client.shell("-rm -skipTrash /deleted");
+    backup.awaitNamespace();
+    Files.delete(object);
+    String verify = "backup verify --on-leader --full";
+    Throwable found = assertThrows(Throwable.class, () -> servers.change(verify));
+    assertTrue(found.toString(), found.toString().contains("1 block of the history"));
+
+    // Without the store, the next leader can learn of the loss only through Raft.
+    String former = servers.leader();
+    servers.kill(former);
+    File away = new File(backup.store + ".away");
+    assertTrue(backup.store.renameTo(away));
+    backup.await("lostHistoryBlocks", 1);
+    assertTrue(away.renameTo(backup.store));
+    servers.start(former);
+    eventually(() -> assertTrue(servers.metactl("losses").contains("lost at least 1 block")));
+    servers.change("losses --accept");
+    assertField(backup.status(), "lostHistoryBlocks", 0);
+    servers.change(verify);
+  }
+
+  @Test
+  public void atFormat5OnlyTheFirstAppendAfterAFailoverGetsANewStamp() throws Exception {
+    servers.destroy();
+    servers.control("form", "--format=5", "");
+    servers.leader();
+    cluster.addEmbedded(1);
+    backup.enable();
+    write("/file", 1, 700);
+    backup.awaitStored();
+    long former = first("/file").getBlock().getGenerationStamp();
+    servers.failOver();
+    cluster.awaitReports();
+    long renewed = stampOfAppend("/file");
+    assertTrue(renewed + " follows " + former, renewed > former);
+    assertEquals(renewed, stampOfAppend("/file"));
+    assertFiles();
+  }
+
+  /** Opens and closes a file as a client that takes no stamp itself. */
+  private long stampOfAppend(String path) throws Exception {
+    var server = client.fs.getClient().getNamenode();
+    var flags = new EnumSetWritable<>(EnumSet.of(CreateFlag.APPEND));
+    var block = server.append(path, "go-hdfs", flags).getLastBlock().getBlock();
+    assertFalse(client.fs.isFileClosed(new Path(path)));
+    eventually(() -> assertTrue(server.complete(path, "go-hdfs", block, 0)));
+    return block.getGenerationStamp();
   }
 
   private void write(String path, int replication, int length) throws IOException {
