@@ -143,7 +143,7 @@ impl BlockObjects {
         }
         let is_over = |step: &&HorizonStep| history_ms.is_some() && step.age_ms >= keep_ms;
         let passed = self.steps.iter().take_while(is_over).count();
-        for step in self.steps.drain(..passed) {
+        for step in Vec::from_iter(self.steps.drain(..passed)) {
             let before_ms = self.from_ms;
             (self.horizon.index, self.from_ms) = (self.horizon.index.max(step.index), step.time_ms);
             self.accept_losses(before_ms, end);
