@@ -1,6 +1,6 @@
 //! Turns orders into the commands of a heartbeat's answer.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::Commands;
 use crate::orders::Deletion;
@@ -56,6 +56,15 @@ impl State {
             is_sent
         });
         commands.recover = own.take(MAX_RECOVERIES).map(|(_, recovery)| recovery).collect();
+        // The DataNode locks the replicas in this order, and a lost peer stalls it for minutes. The
+        // next attempt breaks only the locks from before that. Elsewhere, its copy is overwritten.
+        for recovery in commands.recover.iter_mut().filter(|own| own.copy.is_some()) {
+            recovery.participants.sort_by_key(|own| {
+                let other = &own.datanode.registration.uuid;
+                let silence = self.datanodes.get(other).map(|known| known.silence(now));
+                (other != uuid, silence.unwrap_or(Duration::MAX))
+            });
+        }
         commands
     }
 

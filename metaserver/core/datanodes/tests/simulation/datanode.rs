@@ -36,7 +36,7 @@ pub struct Datanode {
     links: [Link; SERVERS],
     /// The term of the server that it obeys.
     term: u64,
-    queue: Vec<Commands>,
+    pub queue: Vec<Commands>,
 }
 
 pub fn replica(block: Block, state: ReplicaState) -> Replica {

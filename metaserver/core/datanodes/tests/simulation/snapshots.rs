@@ -119,6 +119,23 @@ fn a_new_leader_waits_for_the_copies_that_the_former_one_has_ordered() {
 }
 
 #[test]
+fn a_copy_locks_the_replicas_of_answering_datanodes_before_a_lost_one_can_stall_it() {
+    for order @ [primary, _, lost] in [[0, 1, 2], [2, 1, 0], [1, 2, 0]] {
+        let mut cluster = Cluster::new(3);
+        let source = cluster.write(3, &[0, 1, 2], false);
+        cluster.run(5);
+        cluster.take_snapshot();
+        cluster.datanodes[lost].is_down = true;
+        cluster.truncate(source);
+        cluster.run(2);
+        cluster.heartbeat(primary, cluster.leader, true);
+        let commands = cluster.datanodes[primary].queue.iter().flat_map(|own| &own.recover);
+        let asked = commands.flat_map(|own| &own.participants).map(crate::datanode::number);
+        assert_eq!(Vec::from_iter(asked), order);
+    }
+}
+
+#[test]
 fn a_damaged_copy_is_deleted_before_a_truncation_copies_again() {
     let mut cluster = Cluster::new(1);
     let copy = cluster.order_copy();
