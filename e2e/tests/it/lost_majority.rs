@@ -142,7 +142,10 @@ async fn a_former_member_halts_before_it_serves_or_on_an_order() {
         ensure!(format!("{refused:?}").contains("does not continue"), "{refused:?}");
 
         cluster.server_mut(1).start()?;
-        let first = cluster.server(1).wait_for_status("answer", |_| true).await?;
+        let first = cluster
+            .server(1)
+            .wait_for_status("start", |s| s.health.reason.as_deref() != Some("starting"))
+            .await?;
         ensure!(format!("{:?}", first.health).contains("continued"), "{:?}", first.health);
 
         cluster.server_mut(0).kill().await?;
