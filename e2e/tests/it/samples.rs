@@ -245,6 +245,14 @@ async fn check_stage(stage: Stage) {
 }
 
 #[tokio::test]
+async fn a_volume_of_format_6_knows_the_damage_of_its_backup_without_the_store() {
+    with_stopped_cluster(one_server(Format::V6), TIMEOUT * 4, async |cluster| {
+        stages::recall_damage(cluster, &sample(6)).await
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn cold_files_of_format_5_are_not_uploaded_again_after_a_restore_even_from_a_copy() {
     let sample = sample(5);
     let checks = [false, true].map(async |is_copy| {

@@ -161,7 +161,7 @@ pub async fn open(
     Ok(())
 }
 
-async fn start(cluster: &mut Cluster) -> anyhow::Result<()> {
+pub(super) async fn start(cluster: &mut Cluster) -> anyhow::Result<()> {
     cluster.server_mut(0).work_in_own_dir();
     cluster.start_all().await
 }

@@ -5,6 +5,7 @@
 //! are the [`Record`], with which the tests compare those of the current programs.
 
 mod copies;
+mod damage;
 mod media;
 mod moves;
 pub mod questions;
@@ -13,9 +14,11 @@ mod tiering;
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
+use metafs_namespace::features::COMPLETE_TIME;
 use serde_json::Value;
 
 pub use self::copies::continue_backup;
+pub use self::damage::recall_damage;
 pub use self::media::{Medium, open};
 pub(super) use self::moves::{hdfs_sample, take_over};
 use super::Sample;
@@ -75,6 +78,9 @@ pub struct Record {
 pub(super) async fn write(programs: &Programs, sample: &Sample) -> anyhow::Result<()> {
     let options = &Options { programs: programs.clone(), servers: 1, ..Options::default() };
     on_new_server(options, async |it| tiering::write_tiered(it, sample).await).await?;
+    if sample.format.has(COMPLETE_TIME) {
+        on_new_server(options, async |it| damage::write(it, sample).await).await?;
+    }
     on_new_server(options, async |it| tiering::write_restored(it, sample).await).await?;
     on_new_server(options, async |it| moves::write(it, sample).await).await?;
     for stage in Stage::ALL {

@@ -83,6 +83,8 @@ pub(super) async fn write_tiered(cluster: &mut Cluster, sample: &Sample) -> anyh
         transfer(cluster, "PUT", path, "CREATE", &content(900)).await?;
     }
     wait_for(cluster, "the uploads", |blocks| blocks.uploaded_blocks >= 7).await?;
+    // The history must have the marks of the files that are deleted next.
+    cluster.wait_for_backup(TIMEOUT).await?;
     for (method, path, op) in [
         ("PUT", "/hot", "ALLOWSNAPSHOT"),
         ("PUT", "/hot", "CREATESNAPSHOT&snapshotname=first"),
@@ -116,7 +118,7 @@ pub(super) async fn write_restored(cluster: &mut Cluster, sample: &Sample) -> an
 }
 
 /// Waits until all blocks are in the store, and the condition holds.
-async fn wait_for(
+pub(super) async fn wait_for(
     cluster: &Cluster,
     what: &str,
     holds: fn(&BlockBackupStatus) -> bool,
