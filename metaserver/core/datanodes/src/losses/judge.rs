@@ -42,6 +42,8 @@ impl Judge {
             has_remains: self.is_deleted
                 || of_store.is_some()
                 || row.mark.is_some_and(|mark| mark.is_damaged)
+                // A read-only namespace cannot flag the mark.
+                || (row.backed_up().is_some() && board.absent.contains(block.id))
                 || holders.iter().any(|holder| holder.standing.is_live),
         };
         if objects::is_loss_accepted(row, &holders, board) && (loss.kept == 0 || of_store.is_none())

@@ -43,6 +43,19 @@ fn an_accepted_loss_is_no_problem_and_ends_when_the_object_returns() {
 }
 
 #[test]
+fn a_read_only_restore_announces_no_cut_of_a_closed_file_whose_object_is_gone() {
+    let (mut cluster, mut store, id) = with_block();
+    let rows = cluster.rows.clone();
+    store.objects.clear();
+    wipe(&mut cluster);
+    restore(&mut cluster, &rows);
+    store.run(&mut cluster, 30);
+    cluster.known().doubt_objects(&[id]);
+    store.run(&mut cluster, 30);
+    assert_eq!(loss(&cluster, id, false).unwrap().cut_to(), None);
+}
+
+#[test]
 fn a_lost_append_is_cut_to_its_stored_bytes_only_when_its_datanode_is_dead() {
     let (mut cluster, mut store, id) = with_block();
     cluster.append(id, false);
