@@ -3,11 +3,11 @@
 mod keys;
 mod plan;
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use metafs_admin_api::ClientError;
+use metafs_admin_api::{BackupStatus, ClientError, UploadPhase};
 use metafs_namespace::features::BACKUP_MOVE;
 use metafs_namespace::settings::{BackupMode, Location};
 use metafs_types::backup_move::{FormerDeletion, MoveStatus};
@@ -20,6 +20,8 @@ use crate::progress::Progress;
 use crate::restore::persist;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// It outlasts a failover and small repairs.
+const DOUBT_TIMEOUT: Duration = Duration::from_secs(60);
 const NOT_RUNNING: &str = "only a backup with the mode AsyncUpload can move";
 
 #[derive(Args, Debug)]
@@ -101,32 +103,52 @@ async fn start(
     persist("the leader to accept the move", shown, attempt).await?
 }
 
-/// Returns the leader's term, the location of the backup, and the move. It shows the wait.
+/// Returns the leader's term, the status of the backup, and the move. It shows the wait.
 async fn look(
     cluster: &ClusterClient,
     shown: &Progress,
-) -> anyhow::Result<(u64, String, Option<MoveStatus>)> {
+) -> anyhow::Result<(u64, BackupStatus, Option<MoveStatus>)> {
     loop {
         let (leader, _) = persist("a leader", shown, async || cluster.leader().await).await?;
         leader.format_version.require(Some(BACKUP_MOVE))?;
         let backup = leader.backup.filter(|own| own.mode == BackupMode::AsyncUpload);
         let backup = backup.context(NOT_RUNNING)?;
-        if let Some(blocks) = backup.blocks {
-            let awaited = blocks.backup_move.as_ref().and_then(|own| own.waits_for.as_deref());
-            shown.set(format!("waiting for {}", awaited.unwrap_or("the leader")));
-            return Ok((leader.term, backup.location, blocks.backup_move));
+        if let Some(status) = backup.blocks.as_ref().map(|own| own.backup_move.clone()) {
+            let awaited = status.as_ref().and_then(|own| own.waits_for.as_deref());
+            let awaited = awaited.or(doubt(&backup)).unwrap_or("the leader");
+            shown.set(format!("waiting for {awaited}"));
+            return Ok((leader.term, backup, status));
         }
         sleep(POLL_INTERVAL).await;
     }
 }
 
+/// What must end before the verification of a finished move holds again. It follows "waiting for".
+fn doubt(backup: &BackupStatus) -> Option<&'static str> {
+    let is_damaged = backup.verification.as_ref().is_some_and(|own| own.damage.is_some())
+        || backup.blocks.as_ref().is_some_and(|own| own.checking_damage || own.damaged_blocks > 0);
+    if is_damaged {
+        return Some("the checks and repairs after damage");
+    }
+    let is_tailing = backup.upload.as_ref().is_some_and(|own| own.phase == UploadPhase::Tailing);
+    (!is_tailing).then_some("the backup of the namespace")
+}
+
 async fn follow(cluster: &ClusterClient, shown: &Progress) -> anyhow::Result<String> {
+    let mut doubted_since = None;
     loop {
-        let (_, location, status) = look(cluster, shown).await?;
+        let (_, backup, status) = look(cluster, shown).await?;
+        let location = &backup.location;
         let Some(status) = status.filter(|own| !own.former.is_empty()) else {
             return Ok(format!("The backup is in {location}, and no move is under way.\n"));
         };
-        if status.copied {
+        if let Some(awaited) = doubt(&backup).filter(|_| status.copied) {
+            ensure!(
+                doubted_since.get_or_insert_with(Instant::now).elapsed() < DOUBT_TIMEOUT,
+                "the backup has moved to {location}, but is now waiting for {awaited}. See metactl \
+                 status, and repeat this command"
+            );
+        } else if status.copied {
             return Ok(format!(
                 "The backup has moved to {location}, and is verified.\nThe history from before the \
                  move stays in {}.\n\
@@ -164,5 +186,35 @@ async fn delete_former(cluster: &ClusterClient, shown: &Progress) -> anyhow::Res
             Some(FormerDeletion::Done(lines)) => return Ok(lines.join("\n") + "\n"),
         }
         sleep(POLL_INTERVAL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_finished_move_is_not_called_verified_while_its_target_is_empty_or_damaged() {
+        let settled = json!({
+            "mode": "AsyncUpload", "readOnly": false, "blocks": {}, "verification": {},
+            "upload": {
+                "phase": "Tailing", "synced": true, "checkpointIndex": 7, "checkpointTimeMs": 0,
+                "lagEntries": 0, "lagMs": 0,
+            },
+        });
+        let doubt_of = |status| doubt(&serde_json::from_value(status).unwrap());
+        assert_eq!(doubt_of(settled.clone()), None);
+        for (part, field, value, expected) in [
+            ("upload", "phase", json!("Starting"), "namespace"),
+            ("blocks", "checkingDamage", json!(true), "damage"),
+            ("blocks", "damagedBlocks", json!(2), "damage"),
+            ("verification", "damage", json!({ "foundMs": 1, "message": "m" }), "damage"),
+        ] {
+            let mut status = settled.clone();
+            status[part][field] = value;
+            assert!(doubt_of(status).unwrap().contains(expected), "{field}");
+        }
     }
 }
