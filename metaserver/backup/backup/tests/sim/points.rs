@@ -102,6 +102,8 @@ async fn accepted_losses_of_the_history_outlast_the_leader_and_free_no_object() 
 async fn damage_that_the_store_refuses_to_record_shows_at_once_and_outlasts_the_leader() {
     let (site, history) = (Site::new(), cluster("a", Format::NEWEST));
     let (mut leader, points) = lead(&site, &history).await;
+    // The first base backup has no rows that could be damaged.
+    leader.write_for(30).await;
     record(&mut leader, &points, 1).await;
     sleep(MINUTE).await;
     site.store.server.lock().refuses_writes = true;

@@ -189,6 +189,7 @@ fn recover_short_replica(cluster: &mut Cluster, id: u64, length: u64) {
     datanode.contents.get_mut(&id).unwrap().truncate(length as usize);
     datanode.kill();
     datanode.is_down = false;
+    cluster.promised.entry(id).and_modify(|(_, destroyed)| *destroyed += 1);
     cluster.run(10);
     cluster.mutate(Mutation::RecoverLease { path: path(id), holder: "other".into() }).unwrap();
     cluster.run(20);
