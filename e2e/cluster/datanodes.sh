@@ -32,3 +32,10 @@ write_large_file() { in_client sh -c "$LARGE_CONTENT | hadoop fs ${*:2} -put - $
 large_file_is_intact() {
   prints "$($LARGE_CONTENT | sha256sum)" in_client sh -c "hadoop fs -cat $1 | sha256sum"
 }
+
+# shows_complete_time SINCE: in seconds since the epoch.
+shows_complete_time() {
+  mdc_field .status.backup.blocks.complete | jq -en --argjson since "$1" 'input
+    | (.message | startswith("all files can be restored as of "))
+      and (.time[:19] + "Z" | fromdate) >= $since'
+}

@@ -4,11 +4,12 @@
 
 TABLE=metafs-network-policy
 
-# firewall: prints rules of nft for every policy of the namespace. A pod that a policy selects takes
+# firewall: prints rules of nft for every policy of the cluster. A pod that a policy selects takes
 # only connections that a rule allows. Existing connections, and those of its own node, always pass.
+# Other clusters get no rules, because their tests may give pods new addresses meanwhile.
 firewall() {
   kubectl get networkpolicies,pods,namespaces --all-namespaces -o json |
-    jq -r --arg table "$TABLE" --arg namespace "$NAMESPACE" '
+    jq -r --arg table "$TABLE" --arg namespace "$NAMESPACE" --arg cluster "$NAME" '
     def matches($labels):
       (.matchExpressions // []
         | if length > 0 then error("matchExpressions are not translated") else . end) as $_
@@ -31,6 +32,7 @@ firewall() {
     "type filter hook forward priority filter; policy accept;",
     "ct state established,related accept",
     ($items[] | select(.kind == "NetworkPolicy" and .metadata.namespace == $namespace)
+      | select(.metadata.labels["metafs.dev/cluster"] == $cluster)
       | . as $policy
       | $pods[] | select(.metadata.namespace == $namespace)
       | select(. as $pod | $policy.spec.podSelector | matches($pod.metadata.labels // {}))

@@ -50,6 +50,8 @@ wait_ready() { wait_condition Ready "${1:-180}"; }
 
 # mdc_field JSONPATH
 mdc_field() { mdc -o jsonpath="{$1}"; }
+# or_status COMMAND...: shows the status if the command fails.
+or_status() { with_errexit "$@" || { mdc_field .status && return 1; }; }
 # member_field NAME FIELD: of a member in the status.
 member_field() { mdc_field ".status.members[?(@.name==\"$1\")].$2"; }
 # condition_field TYPE FIELD: of a condition in the status.

@@ -66,8 +66,6 @@ declare_backup() {
       tiering: true, evictionDelaySeconds: 0, workers: {replicas: ${3:-0}, $SMALL}},
     credentialsSecret: {name: tablestore-credentials}, caSecret: {name: minio-tls}}"
 }
-# or_status COMMAND...: shows the status if the command fails.
-or_status() { with_errexit "$@" || { mdc_field .status && return 1; }; }
 write_small_file() { hdfs -put - /small <<<hello; }
 delete_everything() {
   delete_cluster
@@ -87,12 +85,6 @@ files_are_intact() {
 replica_count() {
   in_namespace exec "$NAME-datanode-0" -- ls -R /disks/0/hdfs |
     awk '/\.meta$/ { n++ } END { print n + 0 }'
-}
-# shows_complete_time SINCE: in seconds since the epoch.
-shows_complete_time() {
-  mdc_field .status.backup.blocks.complete | jq -en --argjson since "$1" 'input
-    | (.message | startswith("all files can be restored as of "))
-      and (.time[:19] + "Z" | fromdate) >= $since'
 }
 # The three files have 34.3 MB. The estimate can be off by 5%, and includes the namespace.
 shows_stored_bytes() {

@@ -84,13 +84,8 @@ get_token() {
     --web-ca-file=/etc/hadoop/conf/ca.crt --account-token-file=/var/run/account/token \
     --file="/var/run/hadoop/$SRANDOM"
 }
-# The leadership may have moved since the upload.
-block_is_uploaded() {
-  local pod
-  for pod in "$NAME"-{0,1,2}; do
-    kubectl get --raw "/api/v1/namespaces/$NAMESPACE/pods/$pod:9872/proxy/metrics"
-  done | grep '^metafs_block_backup_uploaded_blocks_total.* [1-9]'
-}
+# The counters of uploads would not do, because they start again with each election.
+block_is_uploaded() { shows_complete_time "$after_write"; }
 delete_and_undelete() {
   in_client hadoop fs -rm -skipTrash "$FILE"
   metactl "$(leader)" undelete restore "$FILE"
@@ -130,11 +125,12 @@ must "a team is added" patch_teams '{"op": "add", "path": "/spec/teams/-", "valu
   {"name": "research", "spaceQuota": "1Gi", "serviceAccounts": ["research/*"]}}'
 must "its client gets a token" start_team_client
 must "it writes a large file" write_large_file "$FILE"
+after_write=$((EPOCHSECONDS + 1))
 check "its quota applies" fails_with 'DiskSpace quota' \
   write_large_file /teams/research/more -D dfs.blocksize=512m
 check "it cannot read the directory of another team" \
   fails_with 'Permission denied' in_client hadoop fs -ls /teams/analytics
-check "the bucket gets its block" wait_for 120 "the upload" block_is_uploaded
+check "the bucket gets its block" or_status wait_for 120 "the upload" block_is_uploaded
 check "it can use the trash" in_client sh -c \
   "hadoop fs -touchz $FILE.old && hadoop fs -rm $FILE.old && hadoop fs -test -e .Trash"
 check "the file can be undeleted" delete_and_undelete

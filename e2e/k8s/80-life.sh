@@ -38,6 +38,11 @@ objects_come_back() {
   delete_objects
   wait_for 60 "the services" objects_exist
 }
+# Until the status says so, a reconcile of the former spec may still run.
+pause_cluster() {
+  patch_cluster '{"spec":{"paused":true}}'
+  wait_reason Ready Paused 60
+}
 discovery_stays_deleted() {
   delete_discovery
   not wait_for 10 "the ConfigMap" discovery_exists
@@ -69,7 +74,7 @@ must "the cluster becomes ready on the old volumes" wait_ready 180
 must "the Hadoop client starts again" start_client
 check "the file is kept" prints "kept" hdfs -cat /round-trip/file
 
-check "the cluster is paused" patch_cluster '{"spec":{"paused":true}}'
+check "the cluster is paused" pause_cluster
 check "the operator does not restore the ConfigMap of a paused cluster" discovery_stays_deleted
 check "the cluster is no longer paused" patch_cluster '{"spec":{"paused":false}}'
 check "the operator restores the ConfigMap" wait_for 60 "the ConfigMap" discovery_exists

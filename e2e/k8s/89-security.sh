@@ -88,6 +88,7 @@ survives_a_new_server_and_leader() {
 # client_reaches POD PORTS: prints those of them that the client without a KDC reaches.
 client_reaches() { reached_ports team-client "$(pod_field "$1" .status.podIP)" "$2"; }
 policies_keep_clients_from_the_open_ports() {
+  local NAME=team
   prints 8022 client_reaches team-0 8022
   prints '9866 9867' client_reaches team-datanode-0 '9864 9866 9867'
   enforce_policies
