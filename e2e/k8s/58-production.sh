@@ -143,8 +143,8 @@ check "the team's file is intact" large_file_is_intact "$FILE"
 check "no pod has restarted" prints "$pods" all_pods
 if [[ -z ${METAFS_FULL:-} ]]; then exit 0; fi
 
-# sidecar COMMAND
-sidecar() { echo "sidecars: [{name: side, image: '$(project_image)', command: [sh, -c, '$1']}]"; }
+# sidecar COMMAND: the project's minimal image has no sleep.
+sidecar() { echo "sidecars: [{name: side, image: '$BUSYBOX_IMAGE', command: [sh, -c, '$1']}]"; }
 waits=$(sidecar 'trap exit TERM; sleep infinity & wait')
 must "the servers get a failing sidecar" \
   patch_cluster "spec: {templates: {servers: {$(sidecar 'sleep 2; exit 3')}}}"

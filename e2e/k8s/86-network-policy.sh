@@ -51,10 +51,17 @@ restrict_clients() {
 
 # The ports of a member.
 PORTS="8020 8030 8031 9870 9872"
-# reached_from NAMESPACE POD: prints the ports that the pod reaches.
+# reached_from NAMESPACE POD [OPTION...]: prints the ports that the pod reaches.
 reached_from() {
-  kubectl -n "$1" exec "$2" -- sh -c "for port in $PORTS; do
+  kubectl -n "$1" exec "${@:2}" -- sh -c "for port in $PORTS; do
     timeout 3 nc $address \$port </dev/null >/dev/null && echo \$port & done; wait" | sort | xargs
+}
+# The minimal image has no tool that opens a connection, so the pod gets an ephemeral container.
+member_reaches_each_port() {
+  local probe=("$NAME-1" -c "probe-$SRANDOM")
+  in_namespace debug "${probe[@]}" --image="$BUSYBOX_IMAGE" --profile=restricted -- sleep 90
+  wait_for 60 "the container" in_namespace exec "${probe[@]}" -- true
+  prints "$PORTS" reached_from "$NAMESPACE" "${probe[@]}"
 }
 transfer_leadership() {
   local before
@@ -75,6 +82,6 @@ check "a client reaches the ports of both protocols" \
 check "a pod with another role reaches no port" prints "" reached_from "$NAMESPACE" stranger
 check "the same role in another namespace reaches no port" \
   prints "" reached_from "$OTHER_NAMESPACE" trusted
-check "another member reaches each port" prints "$PORTS" reached_ports "$NAME-1" "$address" "$PORTS"
+check "another member reaches each port" member_reaches_each_port
 check "the operator still sees the leader change" transfer_leadership
 check "the cluster is ready at the end" wait_ready 60
