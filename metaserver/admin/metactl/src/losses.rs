@@ -5,7 +5,9 @@ use std::io::Write as _;
 use std::time::{Duration, Instant};
 
 use anyhow::{anyhow, bail};
-use metafs_admin_api::{Client, ClientError, FileLoss, HistoryLoss, LossRequest, LossState};
+use metafs_admin_api::{
+    Client, ClientError, ErrorCode, FileLoss, HistoryLoss, LossRequest, LossState,
+};
 use metafs_types::moment;
 use serde_json::json;
 
@@ -69,10 +71,19 @@ pub async fn run(cluster: &ClusterClient, args: Args, output: Output) -> anyhow:
 }
 
 fn explain(error: ClientError) -> anyhow::Error {
+    let is_deposed = error.api_error().is_some_and(|own| own.code == ErrorCode::NotLeader);
+    if is_deposed || matches!(error, ClientError::Transport { .. }) {
+        return anyhow!(
+            "the leader has changed or does not answer, so this list is incomplete, and an \
+             acceptance may have taken effect in part. Repeat the command ({error})"
+        );
+    }
     let is_old =
         error.api_error().is_some_and(|own| own.message.contains("no such method and path"));
-    let hint = if is_old { ", which leaders list from version 0.4.0 on" } else { "" };
-    anyhow!("cannot get the losses{hint}: {error}")
+    match is_old {
+        true => anyhow!("cannot get the losses, which leaders list from version 0.4.0 on: {error}"),
+        false => error.into(),
+    }
 }
 
 impl Report {
@@ -102,7 +113,7 @@ impl Report {
         loop {
             let work = if args.accept { "waiting for the store" } else { "listing" };
             progress.set(format!("{work}; {} so far", counted(self.lost + self.accepted, "path")));
-            let page = leader.losses(&request, args.accept).await?;
+            let page = leader.losses(&request, args.accept).await.map_err(explain)?;
             page.files.into_iter().for_each(|loss| self.add(loss, args.all));
             (self.waits_for, request.cursor) =
                 (self.waits_for.take().or(page.waits_for), page.next);

@@ -125,7 +125,7 @@ pub async fn run(
                 store == StoreOptions::default(),
                 "--on-leader takes no options of a store: the leader verifies its own backup"
             );
-            on_leader::verify(&connection.connect()?, full, output).await
+            Box::pin(on_leader::verify(connection.connect()?, full, output)).await
         }
         Action::Verify { on_leader: false, full, namespace_only, scratch, .. } => {
             let located = store.locate_one(&connection).await?;

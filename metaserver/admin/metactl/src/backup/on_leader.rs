@@ -4,35 +4,86 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use metafs_admin_api::Client;
-use metafs_types::{BackupVerification, BlockBackupStatus, ProblemReport, Role, UploadPhase};
+use metafs_types::{
+    BackupStatus, BackupVerification, BlockBackupStatus, ProblemReport, Role, UploadPhase,
+};
 use serde_json::json;
 
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::progress::Progress;
 use crate::render::counted;
+use crate::restore::persist;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A problem that lasts so many seconds ends the wait. The leader keeps trying.
 const TIMEOUT_S: u64 = 20;
 
-const CHANGED: &str = "the leader or its settings have changed; try again";
+const CHANGED: &str = "the leader has stopped its upload; see `metactl status`, and try again";
 
-/// Asks the leader for a verification, and waits for its result.
-pub async fn verify(cluster: &ClusterClient, full: bool, output: Output) -> anyhow::Result<String> {
-    let (status, leader) = cluster.leader().await?;
+/// A request for a verification ends with the term of its leader.
+#[derive(Debug, thiserror::Error)]
+#[error("the leader has changed")]
+struct NewLeader;
+
+/// The leader that has accepted the request.
+struct Asked<'a> {
+    cluster: &'a ClusterClient,
+    client: Client,
+    term: u64,
+}
+
+impl Asked<'_> {
+    /// Outlasts a lost connection. Fails with [`NewLeader`] after an election.
+    async fn backup(&self, progress: &Progress) -> anyhow::Result<BackupStatus> {
+        let status = match self.client.status().await {
+            Ok(status) if status.role == Role::Active => status,
+            _ => persist("a leader", progress, async || self.cluster.leader().await).await?.0,
+        };
+        if status.term != self.term {
+            return Err(NewLeader.into());
+        }
+        status.backup.context(CHANGED)
+    }
+}
+
+/// Asks the leader for a verification, and waits for its result. It asks each new leader again.
+pub async fn verify(cluster: ClusterClient, full: bool, output: Output) -> anyhow::Result<String> {
+    let cluster = cluster.with_all_members().await?;
+    loop {
+        match verify_in_one_term(&cluster, full, output).await {
+            Err(error) if error.is::<NewLeader>() => {
+                eprintln!("The leader has changed, so the new one verifies the backup.");
+            }
+            result => return result,
+        }
+    }
+}
+
+async fn verify_in_one_term(
+    cluster: &ClusterClient,
+    full: bool,
+    output: Output,
+) -> anyhow::Result<String> {
+    let progress = Progress::new("waiting for the leader");
+    let ask = async || {
+        let (status, client) = cluster.leader().await?;
+        match full {
+            true => client.verify_backup_fully().await?,
+            false => client.verify_backup().await?,
+        };
+        anyhow::Ok((status, client))
+    };
+    let request = Box::pin(persist("the leader to start the verification", &progress, ask));
+    let (status, client) = progress.during(request).await?;
+    let (leader, started) = (Asked { cluster, client, term: status.term }, Instant::now());
     let blocks_before =
         status.backup.as_ref().and_then(|backup| backup.blocks.clone()).unwrap_or_default();
     let before = status.backup.and_then(|backup| backup.verification).unwrap_or_default();
-    match full {
-        true => leader.verify_backup_fully().await?,
-        false => leader.verify_backup().await?,
-    };
-    let (progress, started) = (Progress::new("waiting for the leader"), Instant::now());
     let wait = async {
         loop {
-            let backup = leader.status().await?.backup.context(CHANGED)?;
+            let backup = leader.backup(&progress).await?;
             let (upload, now) = (backup.upload.context(CHANGED)?, backup.verification);
             if let Some(percent) = now.as_ref().and_then(|now| now.running_percent) {
                 progress.set(format!("the leader has verified {percent}%"));
@@ -58,7 +109,7 @@ pub async fn verify(cluster: &ClusterClient, full: bool, output: Output) -> anyh
         }
         _ => {
             progress.set("the leader verifies the objects of blocks".into());
-            let blocks = progress.during(await_objects(&leader, status.term, &progress)).await?;
+            let blocks = progress.during(await_objects(&leader, &progress)).await?;
             let repaired = blocks.repaired_blocks.saturating_sub(blocks_before.repaired_blocks);
             if repaired > 0 {
                 eprintln!(
@@ -76,15 +127,12 @@ pub async fn verify(cluster: &ClusterClient, full: bool, output: Output) -> anyh
 }
 
 async fn await_objects(
-    leader: &Client,
-    term: u64,
+    leader: &Asked<'_>,
     progress: &Progress,
 ) -> anyhow::Result<BlockBackupStatus> {
     let started = Instant::now();
     loop {
-        let status = leader.status().await?;
-        let still_leads = status.term == term && status.role == Role::Active;
-        let backup = status.backup.filter(|_| still_leads).context(CHANGED)?;
+        let backup = leader.backup(progress).await?;
         let blocks = backup.blocks.unwrap_or_default();
         if has_ended(&blocks, started.elapsed().as_secs())? {
             // Damaged objects make the leader verify the namespace again.
