@@ -1,14 +1,18 @@
 //! `metactl backup move` takes a backup to another store, and deletes only what nothing needs.
 
 use std::path::Path;
+use std::process::Stdio;
 
 use anyhow::{Context as _, ensure};
-use metafs_admin_api::Format;
+use metafs_admin_api::{BackupStatus, Format};
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster};
 use metafs_e2e::minio::{BUCKET, Minio};
 use metafs_e2e::sample::answers;
 use metafs_e2e::sample::stages::{self, Stage, questions};
+use metafs_e2e::wait::eventually;
 use metafs_namespace::settings::{BackupMode, BackupSettings, DirectoryLocation, Hours, Location};
+use rustix::process::Signal;
+use tokio::process::Child;
 
 use crate::samples::{one_server, sample};
 
@@ -44,6 +48,38 @@ fn files(path: &Path) -> usize {
     })
 }
 
+fn spawn(cluster: &Cluster, args: [&str; 3]) -> anyhow::Result<Child> {
+    let mut command = cluster.metactl_command()?;
+    Ok(command.args(args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?)
+}
+
+async fn succeeds_with(metactl: Child, text: &str) -> anyhow::Result<()> {
+    let output = metactl.wait_with_output().await?;
+    let has_text = String::from_utf8_lossy(&output.stdout).contains(text);
+    ensure!(output.status.success() && has_text, "{output:?}");
+    Ok(())
+}
+
+fn is_copied(status: BackupStatus) -> Option<bool> {
+    Some(status.blocks?.backup_move?.copied)
+}
+
+async fn await_status(
+    cluster: &Cluster,
+    what: &str,
+    holds: fn(BackupStatus) -> bool,
+) -> anyhow::Result<()> {
+    eventually(what, TIMEOUT, async || Ok(holds(cluster.backup_status().await?).then_some(())))
+        .await
+}
+
+async fn kill_and_restart_leader(cluster: &mut Cluster) -> anyhow::Result<()> {
+    let leader = cluster.leader().await?;
+    cluster.server_mut(leader).kill().await?;
+    cluster.server_mut(leader).start()?;
+    cluster.wait_until_ready().await
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_move_needs_the_new_key_on_all_servers_and_keeps_the_history_across_a_failover() {
     with_cluster(Options { servers: 3, ..Options::default() }, TIMEOUT * 6, async |cluster| {
@@ -69,11 +105,23 @@ async fn a_move_needs_the_new_key_on_all_servers_and_keeps_the_history_across_a_
                 std::fs::copy(new.credentials().join(file), dir.join(format!("{name}.{file}")))?;
             }
         }
-        cluster.metactl_ok(["backup", "move", &to]).await?;
-        let leader = cluster.leader().await?;
-        cluster.server_mut(leader).kill().await?;
-        cluster.server_mut(leader).start()?;
-        cluster.wait_until_ready().await?;
+        // The frozen target keeps each command from ending under its first leader.
+        let moving = spawn(cluster, ["backup", "move", &to])?;
+        await_status(cluster, "the move", |own| is_copied(own).is_some()).await?;
+        new.signal(Signal::STOP)?;
+        kill_and_restart_leader(cluster).await?;
+        await_status(cluster, "an unfinished move", |own| is_copied(own) == Some(false)).await?;
+        new.signal(Signal::CONT)?;
+        succeeds_with(moving, "is verified").await?;
+
+        new.signal(Signal::STOP)?;
+        let verifying = spawn(cluster, ["backup", "verify", "--on-leader"])?;
+        let runs =
+            |own: BackupStatus| own.verification.and_then(|own| own.running_percent).is_some();
+        await_status(cluster, "the verification", runs).await?;
+        kill_and_restart_leader(cluster).await?;
+        new.signal(Signal::CONT)?;
+        succeeds_with(verifying, "is intact").await?;
         let shown = cluster.metactl_ok(["backup", "move", &to]).await?;
         ensure!(shown.contains("is verified") && shown.contains(&from), "{shown}");
         cluster.wait_for_backup(TIMEOUT).await?;
@@ -130,9 +178,14 @@ async fn cold_files_move_without_datanodes_and_their_former_objects_stay_while_t
         cluster.wait_for_backup(TIMEOUT).await?;
         let former = cluster.server(0).dir().join("copy").join(backup_of(cluster).await?.prefix);
         let dir = tempfile::tempdir()?;
-        cluster
-            .metactl_ok(["backup", "move", &dir.path().join("next").display().to_string()])
-            .await?;
+        let next = dir.path().join("next").display().to_string();
+        let moving = spawn(cluster, ["backup", "move", &next])?;
+        let has_begun = |own: BackupStatus| {
+            own.blocks.iter().any(|own| own.borrowed_blocks > 0) || is_copied(own) == Some(true)
+        };
+        await_status(cluster, "the copy of the blocks", has_begun).await?;
+        kill_and_restart_leader(cluster).await?;
+        succeeds_with(moving, "is verified").await?;
         let before = files(&former);
         cluster.metactl_fails(DELETE, "the history still needs").await?;
         ensure!(before > 6 && files(&former) == before);
