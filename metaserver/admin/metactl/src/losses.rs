@@ -30,7 +30,8 @@ pub struct Args {
     /// files, which cannot be undone. Other files keep their length, and reads of lost bytes fail.
     #[arg(long)]
     accept: bool,
-    /// Also accept the loss of what is only in a former store that does not answer.
+    /// Also accept the loss of what is only in a former store that does not answer, and let lease
+    /// recoveries go on that wait for such a store or for archived objects.
     #[arg(long, requires = "accept")]
     give_up_store: bool,
     /// Also list the losses that were accepted earlier.

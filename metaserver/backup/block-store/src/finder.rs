@@ -133,9 +133,15 @@ impl Finder {
         Ok(all.filter(|(site, _)| failures.iter().all(|(failed, _)| failed != site)).collect())
     }
 
-    /// False for a guess in a former store, which may be gone, or have been a typing error.
+    /// False for a guess in a former store, which may be gone, or have been a typing error. But
+    /// an open block without a mark is closed after its search, so each store of its line counts.
     fn must_answer(&self, era: u32) -> bool {
-        era as usize + 1 == self.eras.all.len()
+        let last_stamp = self.eras.all.get(era as usize).and_then(|own| own.last_stamp);
+        let may_have_end = self.lookup.limit == u64::MAX
+            && self.lookup.marked.is_none()
+            && last_stamp >= Some(self.lookup.wanted.line);
+        may_have_end
+            || era as usize + 1 == self.eras.all.len()
             || self.eras.is_own(era)
             || self.lookup.marked.as_ref().is_some_and(|list| list.era == era)
     }

@@ -45,7 +45,16 @@ impl Judge {
                 // A read-only namespace cannot flag the mark.
                 || (row.backed_up().is_some() && board.absent.contains(block.id))
                 || holders.iter().any(|holder| holder.standing.is_live),
+            is_stalled: board.losses.stalled.contains(block.id),
         };
+        if loss.is_stalled {
+            (loss.kept, loss.is_accepted) = (row.extent().max(block.length), false);
+            loss.obstacle = match self.premises.gives_up_store {
+                true => board.losses.asked.contains(block.id).then_some(Obstacle::Unchecked),
+                false => Some(Obstacle::Unsearched),
+            };
+            return Some(loss);
+        }
         if objects::is_loss_accepted(row, &holders, board) && (loss.kept == 0 || of_store.is_none())
         {
             return Some(loss);
@@ -108,7 +117,14 @@ fn store_obstacle(board: &JobBoard, eras: &Eras, row: &FileBlock) -> Option<Obst
         Some(Obstacle::Archived)
     } else if losses.failing.contains(id) || losses.unanswered.contains(id) {
         let era = row.mark.map_or(eras.all.len().saturating_sub(1) as u32, |mark| mark.era);
-        Some(if eras.is_own(era) { Obstacle::Store } else { Obstacle::FormerStore })
+        let may_end_elsewhere = row.mark.is_none()
+            && row.is_growing()
+            && eras.foreign().any(|own| own.last_stamp >= Some(row.line_stamp()));
+        Some(if eras.is_own(era) && !may_end_elsewhere {
+            Obstacle::Store
+        } else {
+            Obstacle::FormerStore
+        })
     } else {
         losses.unprobed.contains(id).then_some(Obstacle::Unchecked)
     }
@@ -183,6 +199,18 @@ impl Datanodes {
         let board = &state.leadership.as_ref()?.board;
         let is_listed = board.losses.blocks.contains(row.block.id);
         store_obstacle(board, eras, row).filter(|own| is_listed && *own != Obstacle::Unchecked)
+    }
+
+    /// Lets the stalled lease recovery of a file go on without the store, unless the loss has an
+    /// obstacle. If this leader does not finish the recovery, the next one lists the file again.
+    pub fn release_recovery(&self, lost: &LostFile) {
+        if lost.obstacle().is_none()
+            && let Some(last) = lost.blocks.iter().find(|own| own.is_stalled)
+            && let Some(own) = &mut self.state.write().leadership
+        {
+            own.board.losses.stalled.remove(last.row.block.id);
+            own.board.losses.released.insert(last.row.block.id);
+        }
     }
 
     /// Lets workers look for lost blocks once more. Until then, their losses are not accepted.

@@ -23,6 +23,10 @@ pub(crate) struct Ledger {
     pub asked: BlockSet,
     /// Those whose last check has met an error. That of an upload may be one of the target.
     pub unanswered: BlockSet,
+    /// Those with replicas, whose lease recovery waits for an archive or a former store.
+    pub stalled: BlockSet,
+    /// The blocks for which a person has ended that wait.
+    pub released: BlockSet,
     /// The last block id when this term began. The DataNodes of later blocks have registered here.
     pub last_earlier_block: Option<u64>,
 }
@@ -44,6 +48,7 @@ pub enum Obstacle {
     Store,
     FormerStore,
     Archived,
+    Unsearched,
     Grown,
 }
 
@@ -61,6 +66,11 @@ impl Obstacle {
                  metactl losses --accept --give-up-store"
             }
             Self::Archived => "its object is archived. Restore the object in the store",
+            Self::Unsearched => {
+                "archived objects or a former store may have more of an open file than its \
+                 replicas. Restore the objects, or bring that store back. To close the file \
+                 without them, run metactl losses --accept --give-up-store"
+            }
             Self::Grown => {
                 "the last check has changed what an acceptance gives up. Read this list, and then \
                  repeat the command"
@@ -81,6 +91,8 @@ pub struct LostBlock {
     pub obstacle: Option<Obstacle>,
     /// Bad replicas or damaged objects may have further bytes of it.
     pub has_remains: bool,
+    /// Only its lease recovery waits for the store. An acceptance ends the wait, and cuts nothing.
+    pub is_stalled: bool,
 }
 
 /// The losses of a file, or of a holder.

@@ -43,7 +43,8 @@ impl LostFile {
 
     /// The last block of the file, if that has lost bytes.
     pub fn last(&self) -> Option<&LostBlock> {
-        self.blocks.last().filter(|own| own.row.block.id == self.last_block && own.concerns_file())
+        let last = self.blocks.last().filter(|own| own.row.block.id == self.last_block);
+        last.filter(|own| own.concerns_file() && !own.is_stalled)
     }
 
     /// The blocks that are cut: those of an unfinished write, or of an append that was not uploaded.
@@ -104,7 +105,8 @@ impl LostFile {
             return Vec::new();
         }
         let cut = self.end().len();
-        let open = self.blocks.iter().rev().enumerate().filter(|(_, block)| !block.is_accepted);
+        let all = self.blocks.iter().rev().enumerate();
+        let open = all.filter(|(_, block)| !block.is_accepted && !block.is_stalled);
         open.map(|(from_end, block)| block.acceptance(from_end < cut)).collect()
     }
 }
@@ -129,6 +131,7 @@ mod tests {
             is_accepted: kind == 'a',
             obstacle: None,
             has_remains: kind == 'r',
+            is_stalled: false,
         });
         let count = blocks.len() as u64;
         LostFile { file: 1, length: 10 * count, last_block: count - 1, blocks: lost.collect() }

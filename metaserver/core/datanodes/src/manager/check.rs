@@ -116,6 +116,9 @@ impl Manager {
             self.findings.missing.set(id, self.backup.fails_unreported(id));
             self.findings.under_replicated.set(id, tiered != Some(0));
         }
+        if state.leadership.iter().any(|own| own.board.losses.stalled.contains(id)) {
+            self.findings.missing.insert(id);
+        }
         if is_accepted {
             self.findings.missing.remove(id);
             self.findings.corrupt.remove(id);

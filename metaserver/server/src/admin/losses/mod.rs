@@ -67,6 +67,9 @@ pub async fn accept(
         scan(&admin, move |view, known| selection.again(view, known, &entries)).await?;
     let plan = Vec::from_iter(entries.iter().flat_map(|entry| entry.plan.clone()));
     apply(&admin, &plan).await?;
+    for entry in &entries {
+        known.release_recovery(&entry.lost);
+    }
     let confirmed = scan(&admin, move |view, _| {
         entries.iter_mut().try_for_each(|entry| confirm(view, entry))?;
         Ok(entries)

@@ -26,6 +26,16 @@ pub(in crate::manager) struct Ends {
     to_close: BTreeMap<u64, Block>,
 }
 
+/// What the search for the pieces of a block means for its recovery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Search {
+    Needless,
+    Awaited,
+    /// Only an archive, or a failing store that the cluster has left, holds the recovery up. That
+    /// counts as a loss, so that a person sees it, and can give the search up.
+    Stalled,
+}
+
 impl Context {
     /// Whether a block belongs to the [`Ends`].
     pub(super) fn is_end(&self, block: &FileBlock, holders: &[Holder]) -> bool {
@@ -39,18 +49,26 @@ impl Context {
 
     /// Whether the recovery of such a block waits until the store was searched.
     ///
-    /// With sufficient replicas, it waits neither for an archive, nor for a failing store that the
-    /// cluster has left: no loss would show that a person could accept.
-    pub(super) fn awaits_search(
+    /// Only after a restore can the store have more than the measured bytes.
+    pub(super) fn search_for(
         &self,
         block: &FileBlock,
         holders: &[Holder],
         (has_failed, is_archived): (bool, bool),
-    ) -> bool {
+    ) -> Search {
         let has_left = || !self.is_enabled || self.eras.foreign().next().is_some();
-        let is_futile = is_archived || (has_failed && has_left());
-        (self.is_enabled || self.is_inherited(block))
-            && (!is_futile || self.depends_on_store(block, holders))
+        let may_never_end = is_archived || (has_failed && has_left());
+        let may_lose = self.has_restore || self.depends_on_store(block, holders);
+        let can_recover = block.recovery.is_some()
+            && !self.is_restored
+            && !block.ends_at_flushed(self.flushed_through)
+            && objects::has_usable_replica(block, holders);
+        match (self.is_enabled || self.is_inherited(block), may_never_end) {
+            (false, _) => Search::Needless,
+            (true, true) if !may_lose => Search::Needless,
+            (true, true) if can_recover => Search::Stalled,
+            (true, _) => Search::Awaited,
+        }
     }
 
     /// Whether the replicas of an open block cannot tell where it ends.
@@ -96,7 +114,7 @@ impl Ends {
     }
 
     /// `is_probed`: a worker has read its objects, and the row has the result if it can.
-    /// `awaits_search`: see [`Context::awaits_search`].
+    /// `awaits_search`: see [`Context::search_for`].
     pub(super) fn insert(
         &mut self,
         (context, round): (&Context, &Round),

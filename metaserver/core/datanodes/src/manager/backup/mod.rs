@@ -28,7 +28,7 @@ use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::BlockBackupStatus;
 
 use self::archived::Archived;
-use self::ends::Ends;
+use self::ends::{Ends, Search};
 use self::evictions::Evictions;
 use self::failures::Failures;
 use self::point::Point;
@@ -53,6 +53,8 @@ struct Context {
     era: Option<u32>,
     /// The namespace takes no marks.
     is_restored: bool,
+    /// The namespace comes from a restore, and may be writable by now.
+    has_restore: bool,
     /// The settings have a backup, so the status shows the errors of the store.
     is_reported: bool,
     /// The cluster is writable and continues no backup, so all objects may be those of another.
@@ -192,6 +194,7 @@ impl Backup {
             has_pieces: view.format().has(PIECES),
             flushed_through: view.flushed_through()?,
             is_restored: mode == BackupMode::Recovery,
+            has_restore: view.restore_state()?.is_some(),
         };
         let (was_used, differs) = (self.is_used(), self.context != next);
         self.context = next;
@@ -295,14 +298,7 @@ impl Backup {
         let probed = checkable.filter(|_| end.is_some() || (lacks_replica && may_probe));
         let is_probed = probed.is_none_or(|block| self.is_probed(board, block, end.is_some()));
         self.unprobed.set(id, !is_probed);
-        match end {
-            Some(block) => {
-                let errors = (self.store_failures.contains(id), self.archived.blocks.contains(id));
-                let waits = self.context.awaits_search(block, holders, errors);
-                self.ends.insert((&self.context, round), board, block, (is_probed, waits));
-            }
-            None => self.ends.remove(id),
-        }
+        self.track_end(board, round, id, end.map(|block| (block, holders)), is_probed);
         let remainder = accepted.and_then(FileBlock::backed_up_part);
         let counted = if accepted.is_some() { remainder.as_ref() } else { counted };
         let is_intact = block.is_some_and(|block| uploads::has_intact_mark(state, block));
@@ -332,6 +328,31 @@ impl Backup {
             || (lacks_replica && !is_absent && !is_cold)
             || (lane.is_none() && (self.waiting.blocks.contains(id) || self.flushed.contains(id)))
             || self.ends.holds(id)
+    }
+
+    /// `end` is set if the block belongs to the [`Ends`].
+    fn track_end(
+        &mut self,
+        board: &mut JobBoard,
+        round: &Round,
+        id: u64,
+        end: Option<(&FileBlock, &[Holder])>,
+        is_probed: bool,
+    ) {
+        let Some((block, holders)) = end else {
+            self.ends.remove(id);
+            board.losses.stalled.remove(id);
+            board.losses.released.remove(id);
+            return;
+        };
+        let errors = (self.store_failures.contains(id), self.archived.blocks.contains(id));
+        let search = match self.context.search_for(block, holders, errors) {
+            Search::Stalled if board.losses.released.contains(id) => Search::Needless,
+            search => search,
+        };
+        board.losses.stalled.set(id, search == Search::Stalled && !is_probed);
+        let waits = search != Search::Needless;
+        self.ends.insert((&self.context, round), board, block, (is_probed, waits));
     }
 
     /// Whether it is known what the store has of a block, and a writable namespace records that.

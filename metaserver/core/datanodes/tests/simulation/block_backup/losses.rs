@@ -10,7 +10,7 @@ use super::{blocks, status, wipe};
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::restores::restore;
 
-fn loss(cluster: &Cluster, id: u64, gives_up_store: bool) -> Option<LostFile> {
+pub fn loss(cluster: &Cluster, id: u64, gives_up_store: bool) -> Option<LostFile> {
     let (file, premises) =
         (cluster.stored(id)?.file, Premises { gives_up_store, inherited_stamp: 0 });
     cluster.known().lost_file(&cluster.view(), file, premises, cluster.now).unwrap()

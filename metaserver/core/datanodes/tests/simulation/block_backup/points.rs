@@ -7,6 +7,7 @@ use metafs_namespace::settings::{BackupMode, Hours, Settings, UndeleteSettings};
 use metafs_namespace::undelete::Undelete;
 use metafs_namespace::{Mutation, Op};
 
+use super::losses::loss;
 use super::marks::with_block;
 use super::pieces::flush;
 use super::store::Store;
@@ -226,8 +227,10 @@ fn a_recovery_of_short_replicas_keeps_stored_bytes_whose_mark_a_failover_has_los
 }
 
 #[test]
-fn a_recovery_after_a_restore_keeps_later_pieces_and_waits_only_for_a_store_in_use() {
-    for (uses_store, length) in [(true, 200), (false, 120)] {
+fn a_recovery_after_a_restore_keeps_later_pieces_unless_a_person_gives_them_up() {
+    for (fault, gives_up) in [("down", false), ("left", false), ("left", true), ("archived", false)]
+    {
+        let (uses_store, length) = (fault != "left", if gives_up { 120 } else { 200 });
         let (mut cluster, mut store, _) = with_block();
         let id = cluster.begin(1, &[0]);
         flush(&mut cluster, id);
@@ -238,15 +241,25 @@ fn a_recovery_after_a_restore_keeps_later_pieces_and_waits_only_for_a_store_in_u
         let content = cluster.written[&id].slice(..length);
         restore(&mut cluster, &rows);
         store.run(&mut cluster, 20);
-        store.is_down = true;
+        store.is_down = fault != "archived";
+        store.archived.extend((fault == "archived").then_some(id));
         match uses_store {
             true => enable(&mut cluster),
             false => set_mode(&mut cluster, BackupMode::Disabled),
         }
         recover_short_replica(&mut cluster, id, 120);
         store.run(&mut cluster, 30);
-        assert_eq!(cluster.stored(id).unwrap().block.is_open(), uses_store);
+        let lost = loss(&cluster, id, gives_up);
+        assert_eq!(lost.is_some(), fault != "down", "{fault}");
+        if let Some(lost) = lost {
+            assert_eq!((lost.cut_to(), lost.plan(), cluster.status().missing), (None, vec![], 1));
+            cluster.known().release_recovery(&lost);
+        }
+        store.run(&mut cluster, 30);
+        assert_eq!(cluster.stored(id).unwrap().block.is_open(), !gives_up, "{fault}");
         store.is_down = false;
+        store.archived.clear();
+        cluster.known().doubt_objects(&[id]);
         store.run(&mut cluster, 120);
         let block = cluster.stored(id).unwrap().block.block;
         assert_eq!(cluster.datanodes[0].read(block), Some(content));
