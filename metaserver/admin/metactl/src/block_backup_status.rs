@@ -2,7 +2,7 @@
 
 use indicatif::HumanBytes;
 use metafs_types::verdict::Facts;
-use metafs_types::{BlockBackupStatus, CompleteStatus, ProblemReport};
+use metafs_types::{BackupStatus, BlockBackupStatus, CompleteStatus, ProblemReport, UploadPhase};
 
 use crate::backup_status::format_time;
 use crate::render::counted;
@@ -18,8 +18,7 @@ pub fn summary(facts: &Facts<'_>) -> Option<String> {
         return has_datanodes.then(|| "not reported without a leader".to_owned());
     }
     let blocks = backup.and_then(|backup| backup.blocks.clone()).unwrap_or_default();
-    let is_read_only = backup.is_some_and(|backup| backup.read_only);
-    (has_datanodes || blocks.enabled).then(|| state(&blocks, is_read_only))
+    (has_datanodes || blocks.enabled).then(|| state(&blocks, backup))
 }
 
 /// One line that says as of when all files can be restored, if the leader records that.
@@ -31,7 +30,15 @@ fn includes_open_files(blocks: &BlockBackupStatus) -> bool {
     blocks.complete.as_ref().is_some_and(|complete| complete.interval_seconds.is_some())
 }
 
-fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
+/// Whether either part has known damage, or the checks after damage have not ended.
+fn has_damage(backup: &BackupStatus) -> bool {
+    backup.verification.as_ref().is_some_and(|own| own.damage.is_some())
+        || backup.blocks.as_ref().is_some_and(BlockBackupStatus::is_damaged)
+}
+
+fn state(blocks: &BlockBackupStatus, backup: Option<&BackupStatus>) -> String {
+    let is_read_only = backup.is_some_and(|backup| backup.read_only);
+    let upload = backup.and_then(|backup| backup.upload.as_ref());
     let state = match &blocks.problem {
         _ if is_read_only => "not backed up by this cluster while it is read-only".to_owned(),
         _ if !blocks.enabled => "not backed up, because the block backup is off".to_owned(),
@@ -39,11 +46,15 @@ fn state(blocks: &BlockBackupStatus, is_read_only: bool) -> String {
             "not backed up, because the store belongs to another backup".to_owned()
         }
         _ if blocks.damaged_blocks > 0 => "the block backup is damaged".to_owned(),
-        _ if blocks.checking_damage => "in doubt, because damage was found".to_owned(),
+        _ if backup.is_some_and(has_damage) => "in doubt, because damage was found".to_owned(),
         Some(problem) => format!("failing for {} s ({:?})", problem.seconds, problem.kind),
         None if blocks.counting => "not checked yet".to_owned(),
         None if blocks.complete.as_ref().is_some_and(CompleteStatus::is_behind) => {
             "behind".to_owned()
+        }
+        // Objects are of no use without the namespace that names them.
+        None if upload.is_none_or(|own| own.phase != UploadPhase::Tailing) => {
+            "waiting for the backup of the namespace".to_owned()
         }
         None if blocks.synced && blocks.open_files > 0 => {
             let part = if includes_open_files(blocks) { "newest bytes" } else { "last block" };
@@ -82,10 +93,11 @@ pub fn describe(problem: &ProblemReport) -> String {
 
 /// The lines of `metactl status --detail`.
 pub fn detail(facts: &Facts<'_>) -> String {
-    let blocks = facts.best().and_then(|best| best.backup.as_ref()?.blocks.as_ref());
+    let backup = facts.best().and_then(|best| best.backup.as_ref());
+    let lines = backup.and_then(|own| Some(figures(own.blocks.as_ref()?, has_damage(own))));
     let summary = summary(facts).map(|summary| format!("Contents: {summary}\n"));
     let complete = complete(facts).map(|sentence| format!("Complete: {sentence}\n"));
-    summary.into_iter().chain(complete).chain(blocks.map(figures)).collect()
+    summary.into_iter().chain(complete).chain(lines).collect()
 }
 
 /// Users choose the paths, so each is quoted.
@@ -96,12 +108,15 @@ fn trees(blocks: &BlockBackupStatus) -> Option<String> {
     (!all.is_empty()).then(|| all.join(", "))
 }
 
-fn figures(blocks: &BlockBackupStatus) -> String {
+fn figures(blocks: &BlockBackupStatus, is_damaged: bool) -> String {
     let if_on = |text: String| blocks.enabled.then_some(text);
     let if_any = |count: u64| (count > 0).then(|| count.to_string());
     let uses_store = (blocks.enabled || blocks.only_in_store > 0) && !blocks.location.is_empty();
-    let verified = blocks.verified_ms.map_or("not yet".into(), format_time)
-        + if blocks.verifying { "; a verification runs" } else { "" };
+    let verified = match is_damaged {
+        true => "no, because damage was found".to_owned(),
+        false => blocks.verified_ms.map_or("not yet".into(), format_time),
+    };
+    let verified = verified + if blocks.verifying { "; a verification runs" } else { "" };
     let drain = blocks.drain.map(|drain| {
         format!("{drain:?}; writes are refused until `metactl backup drain --cancel`")
     });
@@ -228,6 +243,16 @@ pub mod tests {
                         Held for the complete time: 2 blocks (3.00 MiB)\n\
                         Open files, which are backed up every 60 s: 1\n";
         assert!(text.starts_with(expected), "{text}");
+    }
+
+    #[test]
+    fn damage_of_the_namespace_takes_the_claims_about_contents_away() {
+        let mut status = leader(json!({"enabled": true, "synced": true, "verifiedMs": 1}));
+        let damaged = json!({"damage": {"foundMs": 2, "message": "gone"}});
+        status.backup.as_mut().unwrap().verification = serde_json::from_value(damaged).unwrap();
+        let text = detail(&Facts::new([&status]));
+        assert!(text.starts_with("Contents: in doubt"), "{text}");
+        assert!(text.contains("Objects verified: no, because damage"), "{text}");
     }
 
     #[test]

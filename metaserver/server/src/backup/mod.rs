@@ -8,6 +8,7 @@ pub(crate) mod access;
 pub(crate) mod alarm;
 mod block_status;
 pub(crate) mod complete_status;
+mod doubts;
 mod existing_backup;
 mod living_owner;
 mod metrics;

@@ -12,7 +12,7 @@ use metafs_namespace::backup::{self, RestorePhase, RestoreState};
 use metafs_namespace::settings::BackupMode;
 
 use super::restore::Checkpoint;
-use super::{living_owner, settings_differences};
+use super::{doubts, living_owner, settings_differences};
 use crate::replica::Replica;
 use crate::state::{ServerState, now_ms};
 
@@ -183,7 +183,8 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
         Some(settings_differences::between(&restored, former.as_ref(), &settings))
     });
     let restore_waits = restoring.as_ref().is_some_and(|live| live.owner.is_some());
-    let reported = BackupStatus {
+    let is_damaged = upload.as_ref().is_some_and(|upload| upload.verification.damage.is_some());
+    let mut reported = BackupStatus {
         blocks: objects,
         mode,
         read_only: mode == BackupMode::Recovery,
@@ -199,5 +200,6 @@ pub fn backup_status(server: &ServerState, node: &Replica) -> Option<BackupStatu
             .filter(|upload| matches!(upload.phase, UploadPhase::Backfill | UploadPhase::Tailing))
             .map(|upload| verification(&upload, is_requested)),
     };
+    doubts::add(&mut reported, is_damaged);
     Some(living_owner::report(reported, &configured, progress, restore_waits))
 }

@@ -70,6 +70,13 @@ fn each_state_of_the_blocks_has_its_reason_and_triggers_a_reconcile() {
 }
 
 #[test]
+fn synced_blocks_are_not_called_backed_up_during_an_alarm() {
+    let status = shown(BlockBackupStatus { checking_damage: true, ..synced() });
+    assert_eq!(state_of(&status, "Synced"), ("True", "Synced"));
+    assert_eq!(state_of(&status, "BlocksBackedUp"), ("False", "Damaged"));
+}
+
+#[test]
 fn declared_blocks_are_not_synced_before_the_servers_upload_them() {
     let mut pending = view_at(Format::V5, Some(synced()));
     pending.settings_generation += 1;

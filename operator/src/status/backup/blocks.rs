@@ -9,6 +9,7 @@ use metafs_crds::{BlockBackupStatus, CompleteStatus, TieredTree, condition};
 use super::conditions::{
     ConditionInputs, FAR_BEHIND, LAGGING, credentials_missing, settings_pending, was_synced,
 };
+use super::verification::DAMAGED;
 use crate::backup_form::BackupForm;
 use crate::convert::{int, time, truncate};
 use crate::status::condition::ConditionValue;
@@ -83,7 +84,15 @@ pub fn backed_up(
     let is_declared = declared.is_some_and(|backup| backup.settings.includes_blocks());
     let value = if is_declared || reported.continues_blocks() {
         // Objects are of no use without the namespace that names them.
-        others.iter().find(|(type_, _)| *type_ == condition::SYNCED)?.1.clone()
+        let synced = &others.iter().find(|(type_, _)| *type_ == condition::SYNCED)?.1;
+        let is_damaged = reported.blocks().is_some_and(|blocks| blocks.is_damaged())
+            || reported.verification().is_some_and(|own| own.damage.is_some());
+        if is_damaged && synced.reason == "Synced" {
+            let message = "Damage was found in the backup. See the condition BackupVerified.";
+            ConditionValue::new(false, DAMAGED, message)
+        } else {
+            synced.clone()
+        }
     } else {
         let message = format!(
             "The contents of files on DataNodes are not backed up, and are lost with the \

@@ -62,16 +62,17 @@ export function backupCard(backup, hasDatanodes) {
   const doubt = synced ? (problem ? "Failing" : contentsDoubt(blocks)) : (PHASES[phase] ?? phase);
   const lacksObjects =
     blocks?.damagedBlocks || blocks?.checkingDamage || blocks?.historyDamagedUntilMs;
+  const isDamaged = !!(verification?.damage || lacksObjects);
   const state = doubt ? badge("warning", doubt) : badge("good", "Up to date");
   return card(
     "Backup",
-    verification?.damage || lacksObjects ? badge("critical", "Damaged") : state,
+    isDamaged ? badge("critical", "Damaged") : state,
     facts(
       ...place(backup),
       !backup.window && checkpointTimeMs > 0 && ["Last change", time(checkpointTimeMs)],
       ["Lag", `${counted(lagEntries, "entry", "entries")}, ${duration(lagMs / 1000)}`],
       !!verification && ["Verified", verified(verification)],
-      ...contentsFacts(blocks),
+      ...contentsFacts(blocks, isDamaged),
     ),
     backfill && rows("Base backup", backfill),
     problem && note(problem.message),

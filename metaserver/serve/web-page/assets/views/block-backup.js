@@ -44,13 +44,14 @@ function completeFacts(complete) {
 }
 
 /** @param {BlockBackupStatus | undefined} blocks @returns {([string, string] | false)[]} */
-export function contentsFacts(blocks) {
+export function contentsFacts(blocks, isDamaged = false) {
   if (!blocks) return [];
   const { enabled, location, waitingBlocks, onlyInStore, borrowedBlocks, damagedBlocks } = blocks;
   const { loadingBlocks, evictingBlocks, garbageObjects, tiering, tieredTreeCount: trees } = blocks;
   const state = blocks.tieringPaused ? "paused until it is stated" : tiering ? "on" : "off";
   const waiting = (blocks.counting ? "at least " : "") + amount(waitingBlocks, blocks.waitingBytes);
-  const verified = blocks.verifiedMs ? time(blocks.verifiedMs) : "not yet";
+  const last = blocks.verifiedMs ? time(blocks.verifiedMs) : "not yet";
+  const verified = isDamaged ? "no, because damage was found" : last;
   return [
     ...(blocks.complete ? completeFacts(blocks.complete) : []),
     (enabled || onlyInStore > 0) && !!location && ["Objects of blocks", location],

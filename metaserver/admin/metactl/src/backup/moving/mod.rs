@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
-use metafs_admin_api::{BackupStatus, ClientError, UploadPhase};
+use metafs_admin_api::{BackupStatus, ClientError};
 use metafs_namespace::features::BACKUP_MOVE;
 use metafs_namespace::settings::{BackupMode, Location};
 use metafs_types::backup_move::{FormerDeletion, MoveStatus};
@@ -115,23 +115,12 @@ async fn look(
         let backup = backup.context(NOT_RUNNING)?;
         if let Some(status) = backup.blocks.as_ref().map(|own| own.backup_move.clone()) {
             let awaited = status.as_ref().and_then(|own| own.waits_for.as_deref());
-            let awaited = awaited.or(doubt(&backup)).unwrap_or("the leader");
+            let awaited = awaited.unwrap_or("the leader");
             shown.set(format!("waiting for {awaited}"));
             return Ok((leader.term, backup, status));
         }
         sleep(POLL_INTERVAL).await;
     }
-}
-
-/// What must end before the verification of a finished move holds again. It follows "waiting for".
-fn doubt(backup: &BackupStatus) -> Option<&'static str> {
-    let is_damaged = backup.verification.as_ref().is_some_and(|own| own.damage.is_some())
-        || backup.blocks.as_ref().is_some_and(|own| own.checking_damage || own.damaged_blocks > 0);
-    if is_damaged {
-        return Some("the checks and repairs after damage");
-    }
-    let is_tailing = backup.upload.as_ref().is_some_and(|own| own.phase == UploadPhase::Tailing);
-    (!is_tailing).then_some("the backup of the namespace")
 }
 
 async fn follow(cluster: &ClusterClient, shown: &Progress) -> anyhow::Result<String> {
@@ -142,7 +131,7 @@ async fn follow(cluster: &ClusterClient, shown: &Progress) -> anyhow::Result<Str
         let Some(status) = status.filter(|own| !own.former.is_empty()) else {
             return Ok(format!("The backup is in {location}, and no move is under way.\n"));
         };
-        if let Some(awaited) = doubt(&backup).filter(|_| status.copied) {
+        if let Some(awaited) = status.waits_for.as_ref().filter(|_| status.copied) {
             ensure!(
                 doubted_since.get_or_insert_with(Instant::now).elapsed() < DOUBT_TIMEOUT,
                 "the backup has moved to {location}, but is now waiting for {awaited}. See metactl \
@@ -186,35 +175,5 @@ async fn delete_former(cluster: &ClusterClient, shown: &Progress) -> anyhow::Res
             Some(FormerDeletion::Done(lines)) => return Ok(lines.join("\n") + "\n"),
         }
         sleep(POLL_INTERVAL).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_finished_move_is_not_called_verified_while_its_target_is_empty_or_damaged() {
-        let settled = json!({
-            "mode": "AsyncUpload", "readOnly": false, "blocks": {}, "verification": {},
-            "upload": {
-                "phase": "Tailing", "synced": true, "checkpointIndex": 7, "checkpointTimeMs": 0,
-                "lagEntries": 0, "lagMs": 0,
-            },
-        });
-        let doubt_of = |status| doubt(&serde_json::from_value(status).unwrap());
-        assert_eq!(doubt_of(settled.clone()), None);
-        for (part, field, value, expected) in [
-            ("upload", "phase", json!("Starting"), "namespace"),
-            ("blocks", "checkingDamage", json!(true), "damage"),
-            ("blocks", "damagedBlocks", json!(2), "damage"),
-            ("verification", "damage", json!({ "foundMs": 1, "message": "m" }), "damage"),
-        ] {
-            let mut status = settled.clone();
-            status[part][field] = value;
-            assert!(doubt_of(status).unwrap().contains(expected), "{field}");
-        }
     }
 }
