@@ -164,6 +164,9 @@ pub enum BlockOp {
     AcceptLosses(Vec<Acceptance>),
     /// These blocks can be read again, so that another loss counts.
     ForgetLosses(Vec<Block>),
+    /// Lets DataNodes give a new stamp to the block that a truncation copies. They then reject
+    /// all earlier attempts to copy it.
+    FenceCopies(Block),
 }
 
 impl Op {

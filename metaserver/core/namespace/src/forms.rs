@@ -163,6 +163,7 @@ macro_rules! with_content {
                 | BlockOp::GiveUp(_)
                 | BlockOp::AcceptLosses(_)
                 | BlockOp::ForgetLosses(_)
+                | BlockOp::FenceCopies(_)
                 | BlockOp::Backup(_)
                 | BlockOp::Jump
                 | BlockOp::SkipPast(_),
@@ -196,6 +197,7 @@ impl Form for Op {
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Blocks(BlockOp::AcceptLosses(_) | BlockOp::ForgetLosses(_)) => Some(LOSSES),
+            Op::Blocks(BlockOp::FenceCopies(_)) => Some(PIECES),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Adopt(_))) => Some(ADOPTION),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::Move { .. })) => Some(BACKUP_MOVE),
             Op::Blocks(BlockOp::Backup(BlockBackupOp::NoteDamage(_))) => Some(COMPLETE_TIME),

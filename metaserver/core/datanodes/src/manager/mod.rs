@@ -31,7 +31,7 @@ use std::time::{Duration, Instant};
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::{Block, BlockChanges};
 use metafs_namespace::command::BlockOp;
-use metafs_namespace::features::GIVE_UP_BLOCK;
+use metafs_namespace::features::{GIVE_UP_BLOCK, PIECES};
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Action, Restriction, Rows, RowsError, View};
 
@@ -231,6 +231,7 @@ impl Manager {
             (self.forecast, self.gaps) = (is_restored.then(Forecast::default), None);
         }
         self.recoveries.may_give_up = view.format().has(GIVE_UP_BLOCK);
+        self.recoveries.may_fence = view.format().has(PIECES);
         let is_changed = self.backup.observe(view, &changes)?;
         self.census.is_due |= is_changed;
         if changes.has_undeleted || changes.overflowed {

@@ -2,7 +2,8 @@
 //!
 //! Each attempt first gets a generation stamp through the log. That fences all earlier attempts.
 //! But a truncation that copies a block leaves the stamp of its source as it is, so DataNodes would
-//! repeat it. [`truncation`] explains why they must not.
+//! repeat it. [`truncation`] explains why they must not. The source is therefore recovered in place
+//! before it is copied again.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -13,7 +14,7 @@ use metafs_namespace::command::BlockOp;
 use super::deletions;
 use super::round::Round;
 use crate::rules::truncation::{self, Step};
-use crate::rules::{self, Holder};
+use crate::rules::{self, Condition, Holder};
 use crate::state::State;
 use crate::{Location, RecoveryCommand, ReplicaState};
 
@@ -55,6 +56,8 @@ pub(super) struct Recoveries {
     proposals: Vec<BlockOp>,
     /// Whether the format version has [`BlockOp::GiveUp`].
     pub may_give_up: bool,
+    /// Whether it has [`BlockOp::FenceCopies`].
+    pub may_fence: bool,
 }
 
 impl Recoveries {
@@ -87,7 +90,10 @@ impl Recoveries {
             None => (None, participants(state, round, stored, holders)),
         };
         let is_copy = stored.copy_of().is_some();
-        let has_room = self.blocks.len() < MAX_RECOVERIES || self.blocks.contains_key(&block.id);
+        // The copies that fill the limit may wait for their sources.
+        let has_room = stored.copied_to().is_some()
+            || self.blocks.len() < MAX_RECOVERIES
+            || self.blocks.contains_key(&block.id);
         // Only a person may accept the loss of bytes that are known to be flushed.
         let lacks_flushed = stored.stored_length() < stored.extent();
         let is_deserted = holders.is_empty() && !lacks_flushed && is_deserted(state, round, stored);
@@ -162,9 +168,21 @@ impl Recoveries {
         };
         if now >= tracked.since + timeout {
             (tracked.phase, tracked.since) = (Phase::Proposed(stamp), now);
-            self.proposals.push(BlockOp::StartRecovery(block));
+            let unfenced = source.filter(|own| self.needs_fence(state, own, stamp, now));
+            self.proposals
+                .push(unfenced.map_or(BlockOp::StartRecovery(block), BlockOp::FenceCopies));
         }
         true
+    }
+
+    /// Whether the attempt with this `stamp` could still copy a block, and a new stamp can stop it.
+    fn needs_fence(&self, state: &State, source: &Block, stamp: Option<u64>, now: Instant) -> bool {
+        // A fence would make good replicas of those that a lost cluster has changed.
+        let is_changed = |own: &Holder| own.condition(source) == Condition::Newer;
+        self.may_fence
+            && stamp > Some(source.generation_stamp)
+            && (self.blocks.contains_key(&source.id)
+                || !state.holders(source.id, now).iter().any(is_changed))
     }
 }
 

@@ -136,13 +136,26 @@ fn a_copy_locks_the_replicas_of_answering_datanodes_before_a_lost_one_can_stall_
 }
 
 #[test]
+fn a_receiver_that_wakes_after_the_next_attempt_overwrites_no_copy() {
+    let mut cluster = Cluster::new(3);
+    let copy = cluster.order_copy();
+    let source = cluster.stored(copy).unwrap().block.copy_of().unwrap().id;
+    let late = std::mem::take(&mut cluster.datanodes[0].queue);
+    cluster.run(60);
+    cluster.datanodes[0].queue = late;
+    cluster.work(0, true);
+    assert_eq!([source, copy].map(|id| cluster.serving(id)), [3, 3]);
+    assert!(!cluster.view().is_cut_back(source).unwrap());
+}
+
+#[test]
 fn a_damaged_copy_is_deleted_before_a_truncation_copies_again() {
     let mut cluster = Cluster::new(1);
     let copy = cluster.order_copy();
     cluster.work(0, false);
     cluster.datanodes[0].disk.get_mut(&copy).unwrap().state = ReplicaState::Damaged;
     cluster.run(60);
-    assert_eq!((cluster.serving(copy), cluster.commands), (1, 3));
+    assert_eq!((cluster.serving(copy), cluster.commands), (1, 4));
 }
 
 #[test]

@@ -216,7 +216,12 @@ async fn commit_block_synchronization(call: &mut Call<'_>, request: &[u8]) -> Ca
     let find = |view: &CommittedView<'_>| {
         let named = view.block_by_id(before.id)?;
         // After a truncation that copies a block for a snapshot, the DataNode names the source.
-        match named.as_ref().and_then(|stored| stored.block.copied_to()) {
+        // The stamp tells that from a recovery of the source itself.
+        let source = named.as_ref().map(|stored| &stored.block).filter(|row| {
+            let own = row.recovery.and_then(|recovery| recovery.stamp);
+            own.unwrap_or(row.block.generation_stamp) != request.new_gen_stamp
+        });
+        match source.and_then(|row| row.copied_to()) {
             Some(copy) => Ok((copy, view.block_by_id(copy)?)),
             None => Ok((before.id, named)),
         }

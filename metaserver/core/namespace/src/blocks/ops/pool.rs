@@ -42,6 +42,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             BlockOp::ForgetLosses(blocks) => {
                 self.if_allowed(Action::Maintain, |b| b.forget_losses(blocks))
             }
+            BlockOp::FenceCopies(source) => {
+                self.if_allowed(Action::Maintain, |b| b.fence_copies(*source))
+            }
             BlockOp::SetSettings(settings) => {
                 settings.check()?;
                 let value = keys::encode(settings)?;

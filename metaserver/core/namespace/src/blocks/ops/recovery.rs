@@ -9,7 +9,7 @@ use super::{WrittenFile, max_length};
 use crate::batch::Batch;
 use crate::blocks::{Block, BlockOwner, FileBlock, RECOVERY_HOLDER, Recovery};
 use crate::error::{ErrorKind, Failure, RowsError};
-use crate::features::{CUT_BACK, LENGTH_AFTER_CUT};
+use crate::features::{CUT_BACK, LENGTH_AFTER_CUT, PIECES};
 use crate::keys;
 use crate::ops::{fail, ids};
 use crate::quota::usage::Delta;
@@ -54,6 +54,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.set_block(id, index, &truncated)
     }
 
+    pub(super) fn fence_copies(&mut self, source: Block) -> Result<Reply, Failure> {
+        let BlockOwner { file, index } = self.block_owner(source.id)?;
+        let stored = self.block(file, index)?;
+        if stored.block == source && stored.is_finished() && stored.copied_to().is_some() {
+            let recovery = Some(Recovery { stamp: None, truncates: true });
+            self.set_block(file, index, &FileBlock { recovery, ..stored })?;
+        }
+        Ok(Reply::Done)
+    }
+
     pub(super) fn start_recovery(&mut self, block: Block) -> Result<Reply, Failure> {
         let BlockOwner { file, index } = self.block_owner(block.id)?;
         let stored = self.block(file, index)?;
@@ -61,7 +71,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Io, format!("{block} has changed, and needs no recovery"));
         }
         let stamp = self.next_generation_stamp()?;
-        if self.state.format.has(CUT_BACK) && !stored.is_being_written() {
+        // A fence cuts nothing, and the first attempt of a cut has left its record.
+        let has_begun = self.state.format.has(PIECES) && stored.recovery.is_some();
+        if self.state.format.has(CUT_BACK) && !stored.is_being_written() && !has_begun {
             self.overlay.set_raw(&keys::cut_back(block.id), Some(keys::PRESENT))?;
         }
         let truncates = stored.recovery.is_none_or(|recovery| recovery.truncates);
