@@ -4,6 +4,7 @@ mod flushed;
 mod points;
 mod waits;
 mod withdrawal;
+mod writers;
 
 use std::time::Duration;
 

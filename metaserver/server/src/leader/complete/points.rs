@@ -10,6 +10,7 @@ use metafs_types::UploadPhase;
 use tokio::time::timeout;
 
 use super::waits::{self, Wait};
+use super::writers::Writers;
 use super::{INTERVAL, flushed, read};
 use crate::backup::complete_status::{cluster_ms, is_expected, known_damage};
 use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
@@ -37,6 +38,7 @@ struct Pending {
 #[derive(Default)]
 pub(in crate::leader) struct Points {
     schedule: Schedule,
+    writers: Writers,
     pending: Option<Pending>,
     /// Why the last attempt has failed.
     failure: Option<Wait>,
@@ -60,9 +62,7 @@ impl Duty for Points {
         let may_begin = self.pending.is_none() && obstacle.is_none();
         self.publish(member, &upload, obstacle.or(awaited)).await?;
 
-        let has_writers = interval.is_some()
-            && node.view(|view| view.totals())??.open_files > 0
-            && read(member, |view| view.may_have_writers()).await?;
+        let has_writers = interval.is_some() && self.may_have_writers(member).await?;
         let outlook = Outlook { interval, has_writers, may_begin, index: node.applied_index() };
         match self.schedule.next_turn(outlook, Instant::now()) {
             Some(Turn::Flush) => {
@@ -110,6 +110,18 @@ async fn take(member: &Member, kind: PointKind) -> Attempt {
 }
 
 impl Points {
+    async fn may_have_writers(&mut self, member: &Member) -> anyhow::Result<bool> {
+        if member.node.view(|view| view.totals())??.open_files == 0 {
+            return Ok(false);
+        }
+        if let Some(assumed) = self.writers.assumed(member.node.applied_index()) {
+            return Ok(assumed);
+        }
+        let found = read(member, |view| view.may_have_writers()).await?;
+        self.writers.record_scan(found);
+        Ok(found)
+    }
+
     async fn begin(&mut self, member: &Member, turn: Turn, has_interval: bool) {
         let (datanodes, began) = (member.server.datanodes(), Instant::now());
         datanodes.begin_point();
