@@ -76,7 +76,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if !self.records_lines()? {
             return Ok(());
         }
-        let is_cut_back = !before.is_being_written();
+        // The fence of a truncation recovers a finished block too, but leaves no such record.
+        let is_cut_back = !before.is_being_written()
+            && self.overlay.raw(&keys::cut_back(before.block.id))?.is_some();
         if is_cut_back || before.line_stamp() <= self.last_foreign_stamp(|jump| jump.is_gap)? {
             self.edit_block(before.block.id, |row| {
                 let is_suspect = row.mark.is_some();

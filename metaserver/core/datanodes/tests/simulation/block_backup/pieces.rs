@@ -174,6 +174,19 @@ fn a_restored_end_without_its_objects_is_missing_although_its_datanode_lives() {
 }
 
 #[test]
+fn the_fence_of_a_truncation_keeps_the_line_of_its_source() {
+    let (mut cluster, _store, source) = with_block();
+    cluster.take_snapshot();
+    cluster.truncate(source);
+    let before = row(&cluster, source);
+    cluster.manage(BlockOp::FenceCopies(before.block));
+    cluster.run(60);
+    let after = row(&cluster, source);
+    assert!(after.block.generation_stamp > before.block.generation_stamp && !after.is_suspect());
+    assert_eq!((after.prefix(), after.mark), (before.prefix(), before.mark));
+}
+
+#[test]
 fn the_copy_of_a_truncation_uses_the_objects_of_its_source_but_is_not_evicted_for_them() {
     let (mut cluster, mut store, source) = with_block();
     cluster.take_snapshot();
