@@ -87,6 +87,9 @@ impl Recoveries {
         let (block, now) = (stored.block, round.now);
         let (source, participants) = match stored.copy_of() {
             Some(source) => prepare_copy(state, round, stored, holders, source),
+            None if self.may_fence && stored.copied_to().is_some() => {
+                (None, participants(state, round, stored, &truncation::to_fence(stored, holders)))
+            }
             None => (None, participants(state, round, stored, holders)),
         };
         let is_copy = stored.copy_of().is_some();

@@ -19,6 +19,18 @@ fn is_intact_copy(copy: &FileBlock, holder: &Holder) -> bool {
         && !holder.is_deleting
 }
 
+/// The replicas from which the recovery of a source chooses. It prefers the newest, so one that a
+/// lost cluster has changed would outdate the good ones if it were reported during a fence.
+pub(crate) fn to_fence(source: &FileBlock, holders: &[Holder]) -> Vec<Holder> {
+    let fits = |own: &Holder| {
+        own.standing.is_live
+            && own.replica.length == source.block.length
+            && matches!(own.condition(&source.block), Condition::Good | Condition::Newer)
+    };
+    let has_fitting = holders.iter().any(fits);
+    holders.iter().filter(|own| !has_fitting || fits(own)).cloned().collect()
+}
+
 /// What the next attempt does.
 #[derive(Debug)]
 pub(crate) enum Step {
