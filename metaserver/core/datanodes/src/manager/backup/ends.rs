@@ -58,7 +58,8 @@ impl Context {
     ) -> Search {
         let has_left = || !self.is_enabled || self.eras.foreign().next().is_some();
         let may_never_end = is_archived || (has_failed && has_left());
-        let may_lose = self.has_restore || self.depends_on_store(block, holders);
+        let may_lose = block.block.id < self.restored_below
+            || (block.extent() > 0 && self.depends_on_store(block, holders));
         let can_recover = block.recovery.is_some()
             && !self.is_restored
             && !block.ends_at_flushed(self.flushed_through)

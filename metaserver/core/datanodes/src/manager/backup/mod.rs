@@ -53,8 +53,8 @@ struct Context {
     era: Option<u32>,
     /// The namespace takes no marks.
     is_restored: bool,
-    /// The namespace comes from a restore, and may be writable by now.
-    has_restore: bool,
+    /// The blocks with lower ids may come from a restore. 0: there was none.
+    restored_below: u64,
     /// The settings have a backup, so the status shows the errors of the store.
     is_reported: bool,
     /// The cluster is writable and continues no backup, so all objects may be those of another.
@@ -177,6 +177,10 @@ impl Backup {
         self.eviction_delay = settings.blocks().map(|own| own.eviction_delay()).unwrap_or_default();
         let uploader = self.facts.uploader.as_ref().filter(|_| is_enabled);
         let era = uploader.and_then(|cluster| eras.open_for(cluster));
+        let pool = view.block_pool()?;
+        // A restore skips many ids. The gap of a block that was given up has only one.
+        let skipped = pool.iter().flat_map(|own| &own.gaps).filter(|gap| gap.start() < gap.end());
+        let last_skipped = skipped.map(|gap| *gap.end()).max().unwrap_or(u64::MAX);
         let next = Context {
             eras,
             is_enabled,
@@ -190,11 +194,11 @@ impl Backup {
                 && !view.restrictions()?.leave_blocks_to_hdfs()
                 && view.move_out_phase() == MoveOutPhase::Serving,
             pauses_evictions: settings.pauses_evictions(),
-            held_through: view.block_pool()?.map_or(0, |pool| pool.held_through),
+            held_through: pool.map_or(0, |pool| pool.held_through),
             has_pieces: view.format().has(PIECES),
             flushed_through: view.flushed_through()?,
             is_restored: mode == BackupMode::Recovery,
-            has_restore: view.restore_state()?.is_some(),
+            restored_below: view.restore_state()?.map_or(0, |_| last_skipped),
         };
         let (was_used, differs) = (self.is_used(), self.context != next);
         self.context = next;
