@@ -154,7 +154,8 @@ fn a_damaged_copy_is_deleted_before_a_truncation_copies_again() {
     let copy = cluster.order_copy();
     cluster.work(0, false);
     cluster.datanodes[0].disk.get_mut(&copy).unwrap().state = ReplicaState::Damaged;
-    cluster.run(60);
+    // The next check, the wait for the former attempt, the fence and the copy follow each other.
+    cluster.run(70);
     assert_eq!((cluster.serving(copy), cluster.commands), (1, 4));
 }
 
