@@ -92,6 +92,9 @@ impl Recoveries {
             }
             None => (None, participants(state, round, stored, holders)),
         };
+        if source.is_some() && participants.is_empty() && self.awaits_fence(block.id, round) {
+            return true;
+        }
         let is_copy = stored.copy_of().is_some();
         // The copies that fill the limit may wait for their sources.
         let has_room = stored.copied_to().is_some()
@@ -176,6 +179,15 @@ impl Recoveries {
                 .push(unfenced.map_or(BlockOp::StartRecovery(block), BlockOp::FenceCopies));
         }
         true
+    }
+
+    /// DataNodes commit a fence before they report its stamp. In between, the source seems to have
+    /// no replica, which must not postpone the copy.
+    fn awaits_fence(&self, copy: u64, round: &Round) -> bool {
+        let is_proposed = |own: &Tracked| {
+            matches!(own.phase, Phase::Proposed(Some(_))) && round.now < own.since + TIMEOUT
+        };
+        self.may_fence && round.may_command && self.blocks.get(&copy).is_some_and(is_proposed)
     }
 
     /// Whether the attempt with this `stamp` could still copy a block, and a new stamp can stop it.

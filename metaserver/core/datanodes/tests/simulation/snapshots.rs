@@ -154,8 +154,7 @@ fn a_damaged_copy_is_deleted_before_a_truncation_copies_again() {
     let copy = cluster.order_copy();
     cluster.work(0, false);
     cluster.datanodes[0].disk.get_mut(&copy).unwrap().state = ReplicaState::Damaged;
-    // The next check, the wait for the former attempt, the fence and the copy follow each other.
-    cluster.run(70);
+    cluster.run(60);
     assert_eq!((cluster.serving(copy), cluster.commands), (1, 4));
 }
 
