@@ -394,7 +394,7 @@ async fn write_commit(session: &Session<'_>, key: Key, row: Row) -> Result<(), S
             session.count_row(row.value.len());
             return Ok(());
         }
-        let Some(existing) = retrier.retry(|| store.get(key)).await else { continue };
+        let Some(existing) = session.read_back(key).await else { continue };
         let own = existing.tag != TAG_SEAL
             && read_commit(key, &existing).is_ok_and(|(c, _)| c.nonce == ownership.nonce());
         if own {

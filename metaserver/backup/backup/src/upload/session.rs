@@ -3,11 +3,12 @@
 use metafs_namespace::features::ADOPTION;
 use metafs_types::archiving::Replacements;
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use crate::frame::{Position, Totals};
 use crate::meta::{BackupHistory, Findings, HISTORY, Meta, SAFEGUARDS};
 use crate::owner::{Ownership, OwnershipError};
+use crate::read::unreadable::{is_unreadable, read_row};
 use crate::retry::Retrier;
 use crate::status::UploadStatus;
 use crate::store::{Expect, Key, OperationError, Row, Store};
@@ -65,6 +66,8 @@ pub struct Session<'a> {
     pub replacements: &'a Mutex<Replacements>,
     /// The base backup that was the complete one when this session last found damage.
     pub suspect_base: Mutex<Option<u128>>,
+    /// Ends the session, so that the next one writes under other names.
+    pub abandoned: Notify,
 }
 
 impl Session<'_> {
@@ -89,7 +92,7 @@ impl Session<'_> {
                 Err(OperationError::ConditionFailed) => {}
                 result => return result,
             }
-            match self.store.get(key).await? {
+            match self.read_back(key).await {
                 Some(found) if found == row => Ok(()),
                 // It is damaged, or left over from a backup that was deleted.
                 Some(_) => self.store.put(key, row.clone(), Expect::Anything).await,
@@ -99,6 +102,21 @@ impl Session<'_> {
         };
         self.retrier.retry(put).await;
         self.count_row(row.value.len());
+    }
+
+    /// Reads the row that a write has found in its place.
+    ///
+    /// If the store keeps refusing only this row, the write can never be confirmed. The session
+    /// then ends, as in a failover.
+    pub async fn read_back(&self, key: Key) -> Option<Row> {
+        match read_row(self.store, self.retrier, key).await {
+            Err(damage) if is_unreadable(&damage) => {
+                tracing::warn!(?damage, "cannot confirm a write; restarting the upload");
+                self.abandoned.notify_one();
+                std::future::pending().await
+            }
+            found => found.ok(),
+        }
     }
 
     /// Counts a written row in the status.

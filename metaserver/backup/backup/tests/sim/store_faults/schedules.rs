@@ -35,7 +35,8 @@ impl Site {
 
 #[test]
 fn after_any_two_faults_of_the_store_the_owner_makes_the_backup_whole() {
-    crate::sim::run::run(60, 5_000, async |seed| {
+    // With the seed 85, a row becomes unreadable after the answer to its write was lost.
+    crate::sim::run::run(86, 5_000, async |seed| {
         let mut site = Site::new(seed, (seed % 2 == 0).then_some(20 * SECOND));
         site.config.verify_interval = Some(10 * SECOND);
         site.lead();
