@@ -253,6 +253,12 @@ impl ClusterClient {
         }
     }
 
+    /// Like [`Self::wait_for_leader`], but fails at once if no server answers.
+    pub async fn elected_leader(&self) -> anyhow::Result<(Status, Client)> {
+        self.all_servers().await?;
+        self.wait_for_leader().await
+    }
+
     /// Like [`Self::leader`], but waits for a leader, for at most the timeout of a request.
     pub async fn wait_for_leader(&self) -> anyhow::Result<(Status, Client)> {
         let deadline = Instant::now() + self.timeout;

@@ -17,7 +17,7 @@ const RETRY_TIME: Duration = Duration::from_secs(20);
 
 /// Refuses if a cluster that has released its backup still depends on the objects.
 pub async fn check_unused(cluster: &ClusterClient) -> anyhow::Result<()> {
-    let blocks = cluster.leader().await?.0.backup.and_then(|backup| backup.blocks);
+    let blocks = cluster.elected_leader().await?.0.backup.and_then(|backup| backup.blocks);
     ensure!(
         blocks.is_none_or(|blocks| blocks.enabled || blocks.only_in_store == 0),
         "this cluster has blocks that are only in the store: wait until they have replicas again. \
@@ -37,7 +37,7 @@ pub async fn check(
     let Some(recorded) = &contents.blocks else { return Ok(()) };
     let Some((bucket, prefix)) = objects::find(located, recorded)? else { return Ok(()) };
     if let Ok(cluster) = connection.clone().connect()
-        && let Ok((leader, _)) = cluster.leader().await
+        && let Ok((leader, _)) = cluster.elected_leader().await
         && let Some(backup) = &leader.backup
     {
         if let Some(cause) = dependence(backup, &recorded.eras) {

@@ -203,7 +203,7 @@ impl StoreOptions {
 }
 
 async fn of_cluster(connection: &ConnectionOptions) -> anyhow::Result<(Location, String)> {
-    let (_, leader) = connection.clone().connect()?.leader().await?;
+    let (_, leader) = connection.clone().connect()?.elected_leader().await?;
     let backup = leader.settings().await?.backup().context("this cluster has no backup")?;
     Ok((backup.location().map_err(Error::msg)?, backup.prefix))
 }
