@@ -141,10 +141,13 @@ fn a_client_that_does_not_read_times_out_and_others_are_served() {
     server.backend.apply(metafs_namespace::Op::SetSettings(Box::default())).unwrap();
     let mut greedy = Client::new(&server, "hdfs");
     greedy.stream.set_write_timeout(Some(Duration::from_secs(10))).unwrap();
+    // The error repeats the invalid path, so that even a slow server soon fills the socket.
+    let request = GetFileInfoRequestProto { src: "x".repeat(2000) };
+    assert!(greedy.call("getFileInfo", &request).header.encoded_len() > 1000);
     let mut out = BytesMut::new();
     for call in 0..200 {
         let header = wire::call_header(&greedy.id, call, 0);
-        wire::put_call(&mut out, &header, CLIENT, "getFileInfo", &root_info().encode_to_vec());
+        wire::put_call(&mut out, &header, CLIENT, "getFileInfo", &request.encode_to_vec());
     }
     // Responses fill the socket first, and then the server accepts no more calls.
     let start_time = Instant::now();
