@@ -4,6 +4,7 @@
 //! - [`cluster`] starts `metaserver` processes ([`server`]) and forms clusters of them. They listen
 //!   on loopback [`addresses`], or run in network namespaces ([`netns`]).
 //! - [`disk`] simulates a disk that loses power, fails or is full. [`volume`] inspects its files.
+//! - A [`slow_disk`] delays or holds the reads of RocksDB.
 //! - [`tablestore`] starts the Tablestore emulator, and [`minio`] an S3 server.
 //! - [`hadoop`] runs Hadoop's programs: [`datanodes`], and a [`namenode`] for comparisons.
 //! - [`security`] makes both kinds of cluster secure, with a [`kdc`]. That is a [`daemon`], as
@@ -59,6 +60,7 @@ pub mod security;
 pub mod server;
 pub mod sessions;
 pub mod simulated_datanode;
+pub mod slow_disk;
 pub mod soak;
 pub mod starter;
 pub mod tablestore;

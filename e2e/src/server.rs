@@ -1,5 +1,6 @@
 //! A `metaserver` process with its configuration, data directory and log.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::OpenOptions;
 use std::net::{IpAddr, SocketAddr};
@@ -88,6 +89,7 @@ pub struct Server {
     frozen: bool,
     /// The command that starts the program.
     wrapper: Vec<OsString>,
+    environment: BTreeMap<String, OsString>,
     works_in_own_dir: bool,
     admin: Client,
     // Dropped after the process, which uses it.
@@ -136,6 +138,7 @@ impl Server {
             process: None,
             frozen: false,
             wrapper: Vec::new(),
+            environment: BTreeMap::new(),
             works_in_own_dir: false,
             admin,
             disk,
@@ -243,6 +246,11 @@ impl Server {
         self.wrapper = command.split(' ').map(Into::into).collect();
     }
 
+    /// Sets a variable of the environment, from the next start on.
+    pub fn set_env(&mut self, name: &str, value: impl Into<OsString>) {
+        self.environment.insert(name.to_owned(), value.into());
+    }
+
     /// Tells the other servers to reach this one at another address, from the next start on.
     pub fn advertise(&self, address: IpAddr) -> anyhow::Result<()> {
         self.configure(&format!("advertise: '{address}'"))
@@ -277,7 +285,7 @@ impl Server {
         let program = std::path::absolute(self.config.programs.find("metaserver")?)?;
         words.push(program.clone().into());
         let mut command = Command::new(&words[0]);
-        command.args(&words[1..]);
+        command.args(&words[1..]).envs(&self.environment);
         command.arg("--config").arg(self.config_file()).args(["--name", &self.name()]);
         if let Some(threads) = self.config.threads {
             command.args(["--threads", &threads.to_string()]);
