@@ -13,6 +13,8 @@ pub mod deadline;
 pub mod http;
 mod metrics;
 pub mod port;
+#[cfg(test)]
+mod shutdown_tests;
 pub mod transfer_timeout;
 
 pub use call_metrics::{CallMetricNames, CallMetrics};

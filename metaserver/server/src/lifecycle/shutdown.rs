@@ -67,3 +67,21 @@ async fn transfer(server: &ServerState, node: &Replica, to: Option<u64>) -> bool
     let result = notice::transfer(node, server.peers(), to).await;
     result.inspect_err(|error| tracing::warn!(%error, "could not transfer the leadership")).is_ok()
 }
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn requests_finish_although_an_election_interrupts_the_closing() {
+        let mut frontends = Frontends::default();
+        let (respond, mut response) = oneshot::channel();
+        frontends.tasks.spawn("a port", async move { respond.send(()).unwrap() });
+        assert_eq!(frontends.close().now_or_never(), None);
+        frontends.close().await;
+        assert_eq!(response.try_recv(), Ok(()));
+    }
+}
