@@ -2,7 +2,6 @@
 
 use std::cell::Cell;
 use std::fs;
-use std::io::ErrorKind;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
@@ -12,11 +11,9 @@ use metafs_admin_api::{
     CHALLENGE_HEADER, Client, ClusterKey, VERSION, VERSION_HEADER, sign_request,
 };
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_stopped_cluster};
-use metafs_e2e::http::HttpError;
 use metafs_e2e::replication::purge_logs;
 use metafs_e2e::server::{Server, Timings, ports};
 use metafs_e2e::wait::eventually;
-use metafs_e2e::webhdfs::CallError;
 use metafs_tls::{Issued, Mode, Pem, Tls, Usage, describe, issue, issue_authority};
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -99,15 +96,7 @@ async fn under_writes(
     let writing = async {
         let mut pace = tokio::time::interval(Duration::from_millis(50));
         while !is_done.get() {
-            let path = format!("/{files}");
-            let mut result = client.create(&path, &[7; 20_000], true).await;
-            // A server that stops closes its idle connections, and a request can cross that.
-            if let Err(CallError::Unknown(HttpError::Broken(error))) = &result
-                && error.kind() != ErrorKind::TimedOut
-            {
-                result = client.create(&path, &[7; 20_000], true).await;
-            }
-            result?;
+            client.create(&format!("/{files}"), &[7; 20_000], true).await?;
             files += 1;
             pace.tick().await;
         }

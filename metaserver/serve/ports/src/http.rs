@@ -4,9 +4,12 @@ use std::convert::Infallible;
 use std::io::{self, IoSlice};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use http::header::{CONNECTION, HeaderValue};
 use http::{Request, Response};
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::{Bytes, Incoming};
@@ -38,11 +41,14 @@ pub struct HttpLimits {
     /// Maximum time in which a client reads nothing of a response. Afterwards the client must also
     /// read at [`MIN_TRANSFER_RATE`] on average.
     pub write_timeout: Duration,
+    /// Time for which an idle connection waits for a last request at shutdown.
+    pub linger: Duration,
 }
 
 /// Serves `service` on `stream` until the client or the server closes the connection.
 ///
-/// Once `shutdown` is cancelled, the connection closes after the current response.
+/// Once `shutdown` is cancelled, the next response announces that the connection closes. Without a
+/// request, the connection closes after [`HttpLimits::linger`].
 ///
 /// # Errors
 /// Invalid HTTP, a timeout, or a failure of the socket.
@@ -59,11 +65,18 @@ where
     B::Error: Into<Box<dyn std::error::Error + Send + Sync>>,
 {
     let client = connection.client();
+    let (shutdown, has_announced_close) = (&shutdown, &AtomicBool::new(false));
     let service = service_fn(|request| {
         let guard = client.begin_request();
         let response = service.call(request);
         async move {
-            response.await.map(|response| response.map(|body| GuardedBody { body, _guard: guard }))
+            response.await.map(|mut response| {
+                if shutdown.is_cancelled() {
+                    response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+                    has_announced_close.store(true, Relaxed);
+                }
+                response.map(|body| GuardedBody { body, _guard: guard })
+            })
         }
     });
     let io =
@@ -77,11 +90,30 @@ where
             .max_buf_size(limits.max_header_bytes.max(8192))
             .serve_connection(io, service)
     );
+    let closing = async {
+        shutdown.cancelled().await;
+        linger(client, limits.linger).await;
+    };
     tokio::select! {
+        biased;
         result = http.as_mut() => return result,
-        () = shutdown.cancelled() => http.as_mut().graceful_shutdown(),
+        () = closing => {}
+    }
+    // This closes an idle connection at once, even with a request in its socket. After the last
+    // response, it would cut off a client that still sends a rejected body.
+    if !has_announced_close.load(Relaxed) {
+        http.as_mut().graceful_shutdown();
     }
     http.await
+}
+
+/// Gives the client at least `time` for another request, after the response in progress.
+async fn linger(client: &Client, time: Duration) {
+    let mut waits = !time.is_zero();
+    while waits {
+        waits = client.is_busy();
+        tokio::time::sleep(time).await;
+    }
 }
 
 /// Times the heads of a connection's requests.

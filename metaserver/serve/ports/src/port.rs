@@ -26,6 +26,9 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Minimum interval between log messages about failures of `accept`.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Maximum number of connections that are taken from the queue of a listener at shutdown.
+const MAX_QUEUED: usize = 4096;
+
 /// Serves the connections of a port.
 pub trait Handler: Send + Sync + 'static {
     /// Serves a connection until it closes.
@@ -56,8 +59,8 @@ pub struct Port {
 
 /// Serves `listener` until `shutdown` resolves.
 ///
-/// Then it accepts no more connections and returns when the requests in progress are finished, or
-/// after the grace period.
+/// Then it accepts only the connections that wait already, because their clients may have sent a
+/// request. It returns when the requests in progress are finished, or after the grace period.
 pub async fn serve<H: Handler>(
     listener: TcpListener,
     port: Port,
@@ -69,15 +72,25 @@ pub async fn serve<H: Handler>(
     let mut tasks = JoinSet::new();
     let mut last_logged: Option<Instant> = None;
     let mut shutdown = pin!(shutdown);
-    loop {
-        let accepted = tokio::select! {
-            () = &mut shutdown => break,
-            accepted = listener.accept() => accepted,
-            Some(_) = tasks.join_next() => continue,
+    let (mut is_closing, mut taken_from_queue) = (false, 0);
+    while taken_from_queue < MAX_QUEUED {
+        let accepted = if is_closing {
+            taken_from_queue += 1;
+            accept_queued(&listener)
+        } else {
+            tokio::select! {
+                () = &mut shutdown => {
+                    is_closing = true;
+                    continue;
+                }
+                accepted = listener.accept() => accepted,
+                Some(_) = tasks.join_next() => continue,
+            }
         };
         let (stream, peer) = match accepted {
             Ok(accepted) => accepted,
             Err(error) if is_client_failure(&error) => continue,
+            Err(_) if is_closing => break,
             Err(error) => {
                 if last_logged.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
                     tracing::warn!(%error, "cannot accept a connection");
@@ -124,6 +137,14 @@ pub async fn serve<H: Handler>(
     if timeout(grace, finished).await.is_err() {
         tasks.shutdown().await;
     }
+}
+
+/// Accepts a connection without waiting. It asks the kernel, as Tokio may not know of it yet.
+fn accept_queued(listener: &TcpListener) -> io::Result<(TcpStream, SocketAddr)> {
+    let (socket, peer) = SockRef::from(listener).accept()?;
+    socket.set_nonblocking(true)?;
+    let peer = peer.as_socket().ok_or(io::ErrorKind::InvalidData)?;
+    Ok((TcpStream::from_std(socket.into())?, peer))
 }
 
 /// Runs a future that serves one client, and logs and counts a panic in it.

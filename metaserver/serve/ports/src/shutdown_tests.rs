@@ -24,6 +24,7 @@ const LIMITS: HttpLimits = HttpLimits {
     max_headers: 10,
     header_timeout: LONG,
     write_timeout: LONG,
+    linger: Duration::from_secs(60),
 };
 const REQUEST: &[u8] = b"PUT / HTTP/1.1\r\nhost: x\r\n\r\n";
 
@@ -108,4 +109,13 @@ async fn connections_in_the_queue_of_the_listener_get_a_response() {
         }
     };
     tokio::join!(port::serve(listener, port, Arc::new(Empty), ready(())), responses);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_silent_connection_closes_after_it_has_lingered() {
+    let shutdown = CancellationToken::new();
+    let (mut client, server) = connect(&shutdown).await;
+    shutdown.cancel();
+    tokio::time::timeout(LIMITS.linger * 2, server).await.unwrap();
+    assert_eq!(client.read(&mut [0]).await.unwrap(), 0);
 }

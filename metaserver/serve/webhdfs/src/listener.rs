@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use hyper::service::service_fn;
@@ -12,7 +13,7 @@ use metafs_ports::{Connection, Connections};
 use metafs_tls::{Stream, Tls};
 use tokio::io::{self, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::error::{RETRY_AFTER_SECONDS, WebHdfsError};
@@ -24,6 +25,8 @@ use crate::server::WebHdfsServer;
 const TLS_HANDSHAKE: u8 = 22;
 /// Bytes that are read of a request without TLS.
 const MAX_IGNORED: u64 = 64 << 10;
+/// Time at shutdown for a handshake, and for a request that is on its way.
+const LINGER: Duration = Duration::from_secs(1);
 
 /// TLS on a port.
 #[derive(Clone, Debug)]
@@ -101,6 +104,7 @@ impl WebPort {
             max_headers: server.limits.max_headers,
             header_timeout: server.limits.header_timeout,
             write_timeout: server.limits.write_timeout,
+            linger: LINGER,
         };
         let (stream, is_tls) = match &self.encryption {
             None => (stream.into(), false),
@@ -108,10 +112,15 @@ impl WebPort {
                 let share = connection.client().anonymous_share(Lane::Handshakes);
                 let mut accept = Box::pin(encryption.accept(stream));
                 let accept = timeout(limits.header_timeout, share.run(accept.as_mut()));
-                let Some(accepted) = shutdown.run_until_cancelled(accept).await else {
-                    return Ok(());
+                let closing = async {
+                    shutdown.cancelled().await;
+                    sleep(LINGER).await;
                 };
-                accepted?.0?
+                tokio::select! {
+                    biased;
+                    accepted = accept => accepted?.0?,
+                    () = closing => return Ok(()),
+                }
             }
         };
         let origin = &Origin { client: connection.client(), is_tls, sender: None };

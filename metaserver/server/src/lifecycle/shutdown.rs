@@ -29,10 +29,11 @@ impl Frontends {
         Box::pin(self.closing.clone().cancelled_owned())
     }
 
-    /// Accepts no more connections, and waits for the requests in progress.
+    /// Accepts no more connections, and waits for the requests in progress. They continue if the
+    /// caller stops waiting.
     pub(crate) async fn close(&mut self) {
         self.closing.cancel();
-        std::mem::take(&mut self.tasks).join_all().await;
+        self.tasks.join_all().await;
     }
 }
 

@@ -11,7 +11,7 @@ use crate::state::ServerState;
 use crate::system::tasks::Tasks;
 
 /// Lets the admin API answer the request for a restart, if there was one.
-pub(super) async fn restart_if_asked(server: &ServerState, ports: Tasks) -> Option<Mode> {
+pub(super) async fn restart_if_asked(server: &ServerState, mut ports: Tasks) -> Option<Mode> {
     if !server.restart().is_cancelled() {
         return None;
     }

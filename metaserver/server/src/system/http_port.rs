@@ -26,6 +26,8 @@ const LIMITS: HttpLimits = HttpLimits {
     max_headers: 100,
     header_timeout: Duration::from_secs(20),
     write_timeout: Duration::from_secs(60),
+    // A stopping server must not report that it is ready.
+    linger: Duration::ZERO,
 };
 
 const PEER_TIMEOUT: Duration = Duration::from_secs(30);

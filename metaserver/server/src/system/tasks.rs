@@ -32,7 +32,7 @@ impl Tasks {
     }
 
     /// Waits until all tasks have ended, at shutdown.
-    pub async fn join_all(mut self) {
+    pub async fn join_all(&mut self) {
         while let Some(ended) = self.tasks.join_next_with_id().await {
             if ended.is_err() {
                 let reason = self.describe(ended);

@@ -303,6 +303,11 @@ impl Client {
         RequestGuard(self.clone())
     }
 
+    /// Whether a request is in progress.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.0.in_progress.load(Relaxed) > 0
+    }
+
     /// Sets whether requests are in progress, and when the last one arrived.
     ///
     /// For a frontend that serves many requests in one task. Do not combine it with
