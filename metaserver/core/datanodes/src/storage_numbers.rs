@@ -1,6 +1,6 @@
 //! Gives storages the numbers under which [`ReplicaMap`](crate::replicas::ReplicaMap) knows them.
 
-use crate::replicas::StorageNumber;
+use crate::replicas::{MAX_STORAGE_NUMBER, StorageNumber};
 
 /// A storage of a DataNode.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,8 +24,7 @@ impl StorageNumbers {
             self.storages[index(number)] = id;
             return Some(number);
         }
-        let number = u16::try_from(self.storages.len() + 1).ok().and_then(StorageNumber::new);
-        let Some(number) = number else {
+        let Some(number) = number_after(self.storages.len()) else {
             tracing::warn!(?id, "there are too many storages; the replicas of one are ignored");
             return None;
         };
@@ -69,8 +68,13 @@ impl<T> FromIterator<(StorageNumber, T)> for ByStorage<T> {
     }
 }
 
+/// Returns the next number when so many were given out.
+fn number_after(used: usize) -> Option<StorageNumber> {
+    StorageNumber::new(u32::try_from(used + 1).ok().filter(|next| *next <= MAX_STORAGE_NUMBER)?)
+}
+
 fn index(number: StorageNumber) -> usize {
-    usize::from(number.get()) - 1
+    number.get() as usize - 1
 }
 
 #[cfg(test)]
@@ -84,15 +88,20 @@ mod tests {
     #[test]
     fn all_numbers_are_used_once_and_again_when_they_are_free() {
         let mut numbers = StorageNumbers::default();
-        for storage in 1..=usize::from(u16::MAX) {
+        for storage in 1..=70_000 {
             let number = numbers.assign(id(storage)).unwrap();
-            assert_eq!(usize::from(number.get()), storage);
+            assert_eq!(number.get() as usize, storage);
         }
-        assert_eq!(numbers.assign(id(0)), None);
         let number = StorageNumber::new(77).unwrap();
         numbers.free(&[number]);
         assert_eq!(numbers.assign(id(0)), Some(number));
         assert_eq!(numbers.storage(number), Some(&id(0)));
-        assert_eq!(numbers.assign(id(0)), None);
+        assert_eq!(numbers.assign(id(0)), StorageNumber::new(70_001));
+    }
+
+    #[test]
+    fn numbers_end_at_24_bits() {
+        assert_eq!(number_after((1 << 24) - 2), StorageNumber::new(MAX_STORAGE_NUMBER));
+        assert_eq!(number_after((1 << 24) - 1), None);
     }
 }

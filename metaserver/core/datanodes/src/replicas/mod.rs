@@ -1,7 +1,7 @@
 //! Which storages have a replica of a block, in a few bytes for each block.
 //!
 //! Storages have numbers. The *version* of a replica is its generation stamp, length and state. Up
-//! to three replicas of one version fit into the *slot* of a block, which has 18 bytes.
+//! to three replicas of one version fit into the *slot* of a block, which has 21 bytes.
 //! The slots are in *pages* by block id. Where a block has more replicas, or replicas of several
 //! versions, a table has them.
 //!
@@ -15,8 +15,8 @@ use std::collections::BTreeMap;
 
 use crate::Replica;
 use pages::Pages;
-pub use slot::StorageNumber;
 use slot::{Entry, Slot};
+pub use slot::{MAX_STORAGE_NUMBER, StorageNumber};
 
 /// The replicas of the blocks whose slots are too small for them. A hash table would stop all
 /// calls while it grows.
@@ -137,12 +137,12 @@ impl ReplicaMap {
 
     /// Returns the number of replicas on a storage.
     pub fn count(&self, storage: StorageNumber) -> u64 {
-        self.counts.get(usize::from(storage.get())).copied().unwrap_or(0)
+        self.counts.get(storage.get() as usize).copied().unwrap_or(0)
     }
 }
 
 fn count(counts: &mut Vec<u64>, storage: StorageNumber) -> &mut u64 {
-    let index = usize::from(storage.get());
+    let index = storage.get() as usize;
     if counts.len() <= index {
         counts.resize(index + 1, 0);
     }

@@ -12,7 +12,7 @@ use super::slot::Slot;
 const CELL: u64 = (8192 / size_of::<Slot>()) as u64;
 
 /// Limit of ids that a sparse page spans, so that offsets have 32 bits.
-const SPAN: u64 = CELL << 23;
+const SPAN: u64 = (1 << 32) / CELL * CELL;
 
 /// A sparse page with more slots splits, or becomes dense.
 const MAX_SPARSE: usize = 256;
@@ -217,7 +217,7 @@ impl Page {
         match self {
             Self::Sparse(listed) => {
                 !(1..=MAX_SPARSE).contains(&listed.len())
-                    || listed.capacity() > listed.len() * 4 / 3 + 2
+                    || listed.capacity() > listed.len() * 6 / 5 + 2
             }
             Self::Dense { used, .. } => *used < MIN_DENSE,
         }
@@ -242,7 +242,7 @@ impl Page {
                     Err(_) if slot.is_empty() => {}
                     Err(place) => {
                         if listed.len() == listed.capacity() {
-                            listed.reserve_exact(listed.len() / 4 + 1);
+                            listed.reserve_exact(listed.len() / 8 + 1);
                         }
                         listed.insert(place, (offset.to_ne_bytes(), slot));
                     }

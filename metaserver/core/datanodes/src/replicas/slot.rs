@@ -1,11 +1,19 @@
-//! The replicas of a usual block, in 18 bytes.
+//! The replicas of a usual block, in 21 bytes.
 
-use std::num::NonZeroU16;
+use std::num::NonZeroU32;
 
 use crate::{Replica, ReplicaState};
 
 /// Identifies a storage.
-pub type StorageNumber = NonZeroU16;
+pub type StorageNumber = NonZeroU32;
+
+/// The highest number that fits into a slot.
+pub const MAX_STORAGE_NUMBER: u32 = (1 << 24) - 1;
+
+/// A storage's number in a slot, little-endian.
+type Place = [u8; 3];
+
+const FREE: Place = [0; 3];
 
 pub(super) type Entry = (StorageNumber, Replica);
 
@@ -18,7 +26,7 @@ pub(super) struct Slot {
     /// `None`: the table has all replicas of the block, and this slot has none.
     state: Option<ReplicaState>,
     /// Those in use come first.
-    storages: [Option<StorageNumber>; 3],
+    storages: [Place; 3],
 }
 
 /// Returns the low bytes of a number; `None` if it needs more.
@@ -32,6 +40,10 @@ fn widen<const N: usize>(low: [u8; N]) -> u64 {
     u64::from_le_bytes(bytes)
 }
 
+fn number([low, middle, high]: Place) -> Option<StorageNumber> {
+    StorageNumber::new(u32::from_le_bytes([low, middle, high, 0]))
+}
+
 impl Default for Slot {
     fn default() -> Self {
         Self { state: Some(ReplicaState::Finalized), ..Self::IN_TABLE }
@@ -40,25 +52,25 @@ impl Default for Slot {
 
 impl Slot {
     pub const IN_TABLE: Self =
-        Self { stamp: [0; 7], length: [0; 4], state: None, storages: [None; 3] };
+        Self { stamp: [0; 7], length: [0; 4], state: None, storages: [FREE; 3] };
 
     pub fn is_in_table(&self) -> bool {
         self.state.is_none()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.storages[0].is_none() && !self.is_in_table()
+        self.storages[0] == FREE && !self.is_in_table()
     }
 
     pub fn entries(self, block: u64) -> impl Iterator<Item = Entry> {
         let (generation_stamp, length) = (widen(self.stamp), widen(self.length));
         let state = self.state.unwrap_or_default();
         let replica = Replica { block, generation_stamp, length, state };
-        self.storages.into_iter().flatten().map(move |storage| (storage, replica))
+        self.storages().map(move |storage| (storage, replica))
     }
 
-    pub fn storages(&self) -> impl Iterator<Item = StorageNumber> {
-        self.storages.iter().map_while(|storage| *storage)
+    pub fn storages(self) -> impl Iterator<Item = StorageNumber> {
+        self.storages.into_iter().map_while(number)
     }
 
     /// Adds a replica. Returns whether its storage had none; `None`: it does not fit.
@@ -68,16 +80,17 @@ impl Slot {
         if !self.is_empty() && (self.stamp, self.length, self.state) != version {
             return None;
         }
-        if self.storages.contains(&Some(storage)) {
+        let storage: Place = narrow(u64::from(storage.get()))?;
+        if self.storages.contains(&storage) {
             return Some(false);
         }
-        *self.storages.iter_mut().find(|place| place.is_none())? = Some(storage);
+        *self.storages.iter_mut().find(|place| **place == FREE)? = storage;
         (self.stamp, self.length, self.state) = version;
         Some(true)
     }
 
     pub fn retain(&mut self, mut keep: impl FnMut(StorageNumber) -> bool) {
-        let mut kept = self.storages.into_iter().flatten().filter(|storage| keep(*storage));
-        self.storages = [kept.next(), kept.next(), kept.next()];
+        let mut kept = self.storages.into_iter().filter(|at| number(*at).is_some_and(&mut keep));
+        self.storages = std::array::from_fn(|_| kept.next().unwrap_or(FREE));
     }
 }

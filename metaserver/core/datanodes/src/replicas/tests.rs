@@ -8,7 +8,7 @@ use crate::ReplicaState;
 
 const FIRST: u64 = (1 << 30) + 1;
 
-fn storage(number: u16) -> StorageNumber {
+fn storage(number: u32) -> StorageNumber {
     StorageNumber::new(number).unwrap()
 }
 
@@ -16,12 +16,12 @@ fn block(id: u64, generation_stamp: u64) -> Replica {
     Replica { block: id, generation_stamp, length: 128 << 20, state: ReplicaState::Finalized }
 }
 
-fn storages(map: &ReplicaMap, block: &Replica) -> BTreeSet<u16> {
+fn storages(map: &ReplicaMap, block: &Replica) -> BTreeSet<u32> {
     map.replicas(block.block).filter(|(_, found)| found == block).map(|(at, _)| at.get()).collect()
 }
 
 #[test]
-fn million_blocks_with_three_replicas_take_under_20_bytes_each() {
+fn million_blocks_with_three_replicas_take_under_22_bytes_each() {
     const BLOCKS: u64 = 1_000_000;
     let mut map = ReplicaMap::default();
     for number in 1..=3 {
@@ -29,11 +29,11 @@ fn million_blocks_with_three_replicas_take_under_20_bytes_each() {
             map.insert(&block(id, (1 << 53) - id), storage(number));
         }
     }
-    assert_eq!(size_of::<Slot>(), 18);
+    assert_eq!(size_of::<Slot>(), 21);
     assert!(map.table.is_empty());
     assert_eq!(map.count(storage(2)), BLOCKS);
     let bytes = map.bytes();
-    assert!(bytes < 20 * BLOCKS, "{bytes} bytes");
+    assert!(bytes < 22 * BLOCKS, "{bytes} bytes");
 }
 
 #[test]
@@ -112,6 +112,18 @@ fn versions_that_do_not_fit_into_a_slot_stay_exact() {
 }
 
 #[test]
+fn storage_numbers_of_24_bits_fit_into_a_slot() {
+    let (mut map, numbers) = (ReplicaMap::default(), [1, 1 << 16, (1 << 16) + 1]);
+    for number in numbers {
+        map.insert(&block(FIRST, 1), storage(number));
+    }
+    assert!(map.table.is_empty());
+    assert_eq!(storages(&map, &block(FIRST, 1)), BTreeSet::from(numbers));
+    let insert = |number| Slot::default().insert((storage(number), block(FIRST, 1)));
+    assert_eq!([MAX_STORAGE_NUMBER, MAX_STORAGE_NUMBER + 1].map(insert), [Some(true), None]);
+}
+
+#[test]
 fn pages_without_replicas_are_removed() {
     let mut map = ReplicaMap::default();
     for id in [0, FIRST, u64::MAX] {
@@ -130,17 +142,17 @@ enum Step {
         first: u64,
         blocks: u64,
         generation_stamp: u64,
-        storage: u16,
+        storage: u32,
     },
     Remove {
         first: u64,
         blocks: u64,
-        storage: u16,
+        storage: u32,
     },
     /// Removes a storage from every n-th block.
     RemoveEvery {
         n: u64,
-        storage: u16,
+        storage: u32,
     },
 }
 
@@ -148,7 +160,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     let first = prop_oneof![0..10_000u64, Just(FIRST), u64::MAX - 4000..u64::MAX - 3000];
     let blocks = prop_oneof![3 => 1..10u64, 1 => 1..3000u64];
     let step = prop_oneof![
-        4 => (first.clone(), blocks.clone(), 1..3u64, 1..7u16).prop_map(
+        4 => (first.clone(), blocks.clone(), 1..3u64, 1..7u32).prop_map(
             |(first, blocks, generation_stamp, storage)| Step::Insert {
                 first,
                 blocks,
@@ -156,9 +168,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
                 storage,
             },
         ),
-        2 => (first, blocks, 1..7u16)
+        2 => (first, blocks, 1..7u32)
             .prop_map(|(first, blocks, storage)| Step::Remove { first, blocks, storage }),
-        1 => (1..4u64, 1..7u16).prop_map(|(n, storage)| Step::RemoveEvery { n, storage }),
+        1 => (1..4u64, 1..7u32).prop_map(|(n, storage)| Step::RemoveEvery { n, storage }),
     ];
     prop::collection::vec(step, 1..40)
 }
@@ -198,8 +210,8 @@ proptest! {
         let blocks: BTreeSet<u64> = model.keys().map(|(id, _)| *id).collect();
         for id in &blocks {
             for generation_stamp in 1..3 {
-                let replicas = model.range((*id, 0)..=(*id, u16::MAX));
-                let expected: BTreeSet<u16> = replicas
+                let replicas = model.range((*id, 0)..=(*id, u32::MAX));
+                let expected: BTreeSet<u32> = replicas
                     .filter(|(_, stamp)| **stamp == generation_stamp)
                     .map(|((_, storage), _)| *storage)
                     .collect();

@@ -6,7 +6,7 @@ const BLOCK: Block = Block { id: LAST_RESERVED_BLOCK + 1, generation_stamp: 1002
 
 /// Returns safe replicas in these racks. Their storages have the numbers from 1 on.
 fn holders(racks: &str) -> Vec<Holder> {
-    let holder = |(number, rack): (u16, char)| Holder {
+    let holder = |(number, rack): (u32, char)| Holder {
         storage: StorageNumber::new(number).unwrap(),
         kind: StorageKind::Disk,
         replica: Replica {
@@ -36,11 +36,11 @@ fn typed(racks: &str, kinds: &str) -> Vec<Holder> {
     holders(racks).into_iter().zip(kinds).map(|(holder, kind)| Holder { kind, ..holder }).collect()
 }
 
-fn numbers(holders: Vec<&Holder>) -> Vec<u16> {
+fn numbers(holders: Vec<&Holder>) -> Vec<u32> {
     holders.iter().map(|holder| holder.storage.get()).collect()
 }
 
-fn deleted(replication: u16, holders: &[Holder], needs_room: bool) -> Vec<u16> {
+fn deleted(replication: u16, holders: &[Holder], needs_room: bool) -> Vec<u32> {
     numbers(surplus(&BLOCK, replication, StoragePolicy::Hot, holders, needs_room).delete)
 }
 
@@ -143,7 +143,7 @@ proptest! {
                 _ => {}
             }
         }
-        let flaw = |holder: &Holder| flaws[usize::from(holder.storage.get()) - 1];
+        let flaw = |holder: &Holder| flaws[holder.storage.get() as usize - 1];
         let Surplus { delete, keep, .. } =
             surplus(&BLOCK, replication, policy, &holders, needs_room);
         prop_assert_eq!(delete.len(), deleted(replication, &holders, needs_room).len());
