@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use metafs_admin_api::Role;
 
-use super::datanodes::uninformed_server;
+use super::datanodes::reports::is_new_and_uninformed;
 use super::decision::{Decision, Reason};
 use super::membership::successor;
 use super::step::Step;
@@ -35,12 +35,11 @@ fn hand_back(leader: Leader<'_>) -> Option<Step> {
     if is_known(leader.member) || may_be_wanted {
         return None;
     }
-    // A server that has just started may not know where the blocks are.
-    let uninformed = view.datanodes.as_ref().and_then(|own| uninformed_server(view, own));
     let standbys: BTreeSet<_> = view
         .wanted_voters()
         .filter(|member| is_known(member) && member.ready())
-        .filter(|member| member.role() == Some(Role::Standby) && Some(&member.name) != uninformed)
+        .filter(|member| member.role() == Some(Role::Standby))
+        .filter(|member| !is_new_and_uninformed(view, member))
         .filter_map(MemberView::node_id)
         .collect();
     successor(leader, &standbys).map(|(to, name)| Step::TransferLeader { to, name })

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+pub use metafs_admin_api::missing_reports::{STALE_MS, is_reporting};
 use metafs_admin_api::{BlocksStatus, DatanodeStatus, DatanodesStatus};
 
 use super::balancer::BalancerView;
@@ -10,10 +11,7 @@ use super::pod::PodView;
 use crate::convert::sentence;
 use crate::names::datanodes::{DATA_PORT, HostNames};
 
-/// A DataNode without a heartbeat for this long is stale, as in HDFS.
-pub const STALE_MS: u64 = 30_000;
-
-/// Seconds after the start of a server in which a rollout waits for reports to it. A DataNode that
+/// Seconds after the start of a server in which the DataNodes should have connected to it. One that
 /// runs elsewhere may never learn of a new server.
 pub const REPORT_TIMEOUT_SECONDS: u64 = 300;
 
@@ -155,11 +153,6 @@ pub enum Rack {
     Unknown,
     Default,
     Path(String),
-}
-
-/// Whether a server knows the blocks of a DataNode, and receives its heartbeats.
-pub fn is_reporting(status: &DatanodeStatus) -> bool {
-    status.live && status.reported && status.last_contact_ms < STALE_MS
 }
 
 impl DataNodeView {

@@ -39,9 +39,7 @@ async fn run_command(cli: Cli, commit: &str) -> anyhow::Result<String> {
         Command::Members { change: Some(change) } => {
             output.confirm(members::change(&cluster, change).await?)
         }
-        Command::Datanodes(command) => {
-            datanodes::run(&cluster.leader().await?.1, command, output).await
-        }
+        Command::Datanodes(command) => datanodes::run(&cluster, command, output).await,
         Command::Top(args) => top::run(&cluster, args, output).await,
         Command::Count => count::show(&cluster, output).await,
         Command::Checksum { verify: true } => checksum::verify_all(&cluster, output).await,

@@ -6,13 +6,20 @@ use clap::{Args, Subcommand};
 use metafs_admin_api::{BlocksStatus, Client, DatanodeStatus, DatanodesStatus, Orphans};
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 
+use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 use crate::render::table;
+use crate::reports;
 
 #[derive(Subcommand, Debug)]
 pub(super) enum Command {
     /// Shows the DataNodes, and how many blocks have a problem.
     List,
+    /// Checks that each server has the block reports of the DataNodes that the leader sees alive.
+    ///
+    /// Fails and names the DataNodes while reports are missing, except at a server of an older
+    /// release. In a rolling restart, repeat it until it succeeds before you stop the next server.
+    Reports,
     /// Copies all replicas of DataNodes to others, so that they can be removed.
     Decommission(Hosts),
     /// Prepares DataNodes for a stop during which their replicas are not replaced.
@@ -54,15 +61,17 @@ pub(super) struct Hosts {
 
 /// Runs a command at the leader, and returns its output.
 pub(super) async fn run(
-    leader: &Client,
+    cluster: &ClusterClient,
     command: Command,
     output: Output,
 ) -> anyhow::Result<String> {
+    let leader = &cluster.leader().await?.1;
     let mut status = leader.datanodes().await?;
     let mut set_service =
         |hosts, service| change(&mut status, hosts, |entry| entry.service = service);
     let warnings = match command {
         Command::List => return output.show(&status, list(&status)),
+        Command::Reports => return output.confirm(reports::check(cluster, &status).await?),
         Command::Orphans { delete } => return orphans(leader, delete, output).await,
         Command::GiveUpBlock { path } => {
             let result = leader.give_up_block(path).await?;

@@ -26,6 +26,7 @@ mod move_out;
 mod output;
 mod progress;
 mod render;
+mod reports;
 mod restore;
 mod settings_file;
 mod status;

@@ -19,6 +19,7 @@ mod continuation;
 mod datanodes;
 mod integrity;
 pub mod markup;
+pub mod missing_reports;
 pub mod moment;
 mod move_in;
 mod network;

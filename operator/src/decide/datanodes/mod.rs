@@ -9,7 +9,7 @@
 //!    server is not ready.
 //! 4. A pod and then its volumes are deleted when no block needs them (`removal`).
 //! 5. Any other pod is restarted only while all the rest have reported to each server that uses it.
-//! 6. A rollout of the servers waits until they have the reports of the DataNodes again.
+//! 6. A rollout of the servers waits until each restarted one has the block reports (`reports`).
 //! 7. A lost DataNode is moved or replaced, also while a server is not ready (`replacement`).
 //! 8. A restart waits until the blocks have their replicas, unless the DataNode is down and keeps
 //!    its disks (`needs`).
@@ -21,22 +21,18 @@ pub mod needs;
 mod obstacles;
 mod removal;
 mod replacement;
+pub(super) mod reports;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod trial;
 
-use std::collections::BTreeSet;
-
-use metafs_admin_api::DatanodesStatus;
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 
 use self::needs::{Cause, Hold, check_deleted_claims, check_restart};
 use self::removal::is_excluded;
 use super::decision::{Decision, Reason};
 use super::step::{DataNodeStep, Housekeeping, Step};
-use crate::view::datanodes::{
-    DataNodeView, DataNodesView, REPORT_TIMEOUT_SECONDS, Rack, is_reporting,
-};
+use crate::view::datanodes::{DataNodeView, DataNodesView, Rack};
 use crate::view::{PodView, STARTING, View};
 
 /// Combines the decision about the servers with that about the DataNodes.
@@ -49,13 +45,12 @@ pub fn combine(view: &View, datanodes: &DataNodesView, mut servers: Decision) ->
     }
     let decision = if servers.reason == Reason::Ready {
         Some(next(datanodes)).filter(|decision| decision.reason != Reason::Ready)
-    } else if may_change_leader(view, &servers) {
-        uninformed_server(view, datanodes).map(|name| {
-            let message = format!("Waiting until the DataNodes have reported to {name}.");
-            Decision::wait(servers.reason, message)
-        })
+    } else if let Some(why) = reports::why_held(view, datanodes, &servers) {
+        // The reports can take hours.
+        let message = format!("Waiting for block reports. {why}");
+        repair(datanodes).or_else(|| Some(Decision::wait(servers.reason, message)))
     } else if servers.step.is_none() {
-        replacement::next(datanodes).or_else(|| restart_broken(datanodes))
+        repair(datanodes)
     } else {
         None
     };
@@ -65,29 +60,9 @@ pub fn combine(view: &View, datanodes: &DataNodesView, mut servers: Decision) ->
     }
 }
 
-/// Whether a step can wait, and may lead to a leader that has just started.
-fn may_change_leader(view: &View, decision: &Decision) -> bool {
-    match &decision.step {
-        Some(Step::SetVoters { leaving, .. }) => leaving.is_empty(),
-        _ => decision.interrupts_healthy_server(view),
-    }
-}
-
-/// Returns a server that has just started, and lacks a report that the leader has.
-pub fn uninformed_server<'a>(view: &View, datanodes: &'a DataNodesView) -> Option<&'a String> {
-    // DataNodes cannot report to a server that authenticates in another way.
-    if !view.security.other_authentication.is_empty() {
-        return None;
-    }
-    let reporting = |server: &'a DatanodesStatus| -> BTreeSet<&String> {
-        let reporting = server.datanodes.iter().filter(|status| is_reporting(status));
-        reporting.map(|status| &status.uuid).collect()
-    };
-    let expected = reporting(datanodes.leader()?);
-    datanodes.servers.iter().find_map(|(name, server)| {
-        let is_new = view.member(name)?.server.as_ref()?.uptime_seconds < REPORT_TIMEOUT_SECONDS;
-        (is_new && !expected.is_subset(&reporting(server))).then_some(name)
-    })
+/// Returns a step that does not wait for the servers.
+fn repair(view: &DataNodesView) -> Option<Decision> {
+    replacement::next(view).or_else(|| restart_broken(view))
 }
 
 fn housekeeping(view: &DataNodesView) -> impl Iterator<Item = Housekeeping> {
@@ -137,8 +112,7 @@ pub fn next(view: &DataNodesView) -> Decision {
     if !view.template_observed {
         return Decision::wait(Reason::Starting, "Waiting for the StatefulSet of the DataNodes.");
     }
-    replacement::next(view)
-        .or_else(|| restart_broken(view))
+    repair(view)
         .or_else(|| removal::next(view))
         .or_else(|| replacement::waiting(view))
         .or_else(|| held_while_down(view))

@@ -10,6 +10,8 @@ use serde_json::Value;
 pub(super) const MAX_RESPONSE: usize = 256 << 10;
 /// The same for settings, which have the groups of all users, and for other long lists.
 const MAX_LIST: usize = 8 << 20;
+/// The same for the list of DataNodes. Each takes up to 1 KiB with its settings.
+const MAX_DATANODES: usize = 32 << 20;
 /// The same for events and losses. An answer can have thousands of them, each with a long path.
 const MAX_EVENTS: usize = 128 << 20;
 /// Maximum length of a text in a status or an error, in characters.
@@ -22,8 +24,9 @@ pub(super) const SCAN_TIMEOUT: Duration = Duration::from_secs(600);
 /// Maximum size in bytes of the response to a request for `path`.
 pub(super) fn response_limit(path: &str) -> usize {
     match path.split_once('?').map_or(path, |(path, _query)| path) {
-        "/v1/settings" | "/v1/datanodes" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
+        "/v1/settings" | "/v1/orphans" | "/v1/deletions/search" => MAX_LIST,
         "/v1/blocks/lost-ends" | "/v1/blocks/work" | "/v1/blocks/catalog" => MAX_LIST,
+        "/v1/datanodes" => MAX_DATANODES,
         "/v1/move-out" => MAX_LIST,
         "/v1/events" | "/v1/losses/search" | "/v1/losses/accept" => MAX_EVENTS,
         _ if path.starts_with("/v1/top/") => MAX_LIST,

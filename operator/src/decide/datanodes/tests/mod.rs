@@ -4,6 +4,7 @@ mod drains;
 mod eviction_api;
 mod pools;
 mod properties;
+mod reports;
 pub(crate) mod simulator;
 mod steps;
 

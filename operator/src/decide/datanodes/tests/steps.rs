@@ -206,24 +206,6 @@ fn no_restart_takes_a_second_datanode_from_a_server() {
     }
 }
 
-#[test]
-fn a_rollout_of_servers_comes_first_and_waits_a_while_for_reports() {
-    let mut view = ready_cluster().view();
-    for member in &mut view.members {
-        member.pod.as_mut().unwrap().outdated = member.name != "demo-2";
-    }
-    let mut simulator = Simulator::ready(3);
-    simulator.template += 1;
-    view.datanodes = Some(simulator.view());
-    assert!(matches!(decide(&view).step, Some(Step::Restart { .. })));
-    simulator.node(0).reports[2] = None;
-    view.datanodes = Some(simulator.view());
-    for (uptime_seconds, waits) in [(5, true), (300, false)] {
-        view.members[2].server.as_mut().unwrap().uptime_seconds = uptime_seconds;
-        assert_eq!(decide(&view).step.is_none(), waits);
-    }
-}
-
 /// Three DataNodes, of which the last one has lost its node. No block needs it.
 fn lost() -> DataNodesView {
     let mut simulator = Simulator::ready(3);
