@@ -6,8 +6,7 @@ use std::sync::Arc;
 
 use metafs_consensus::types::{LogId, SnapshotMeta, StoredMembership};
 use metafs_namespace::events::log::Recorder;
-use metafs_namespace::state::State;
-use metafs_namespace::{Changes, Rows, RowsError, Settings, keys, read_settings, read_state};
+use metafs_namespace::{Changes, Rows, RowsError, keys, read_settings, read_state};
 use rocksdb::WriteBatch;
 
 use crate::change_log::{self, Extent, PendingKeys};
@@ -17,9 +16,9 @@ use crate::event_log::EventLog;
 use crate::ingest::{self, Files};
 use crate::name_filter::NameFilter;
 use crate::options;
-use crate::pending::PendingRows;
+use crate::pending::Pending;
 use crate::reply_packs::ReplyPacks;
-use crate::rows::{CurrentRows, SnapshotRows, successor};
+use crate::rows::{SnapshotRows, Version, successor};
 
 /// Number of rows between two pauses.
 const ROWS_PER_STEP: usize = 512;
@@ -50,14 +49,10 @@ fn is_sorted_load(changes: &Changes) -> bool {
 pub(crate) struct Current {
     pub database: Arc<Database>,
     damage: Arc<Damage>,
-    pub settings: Option<Arc<Settings>>,
-    pub counters: State,
+    pub version: Version,
     /// The last applied entry and membership.
     pub meta: SnapshotMeta,
-    pub pending: PendingRows,
     pub events: EventLog,
-    names: NameFilter,
-    replies: ReplyPacks,
     changed_keys: PendingKeys,
     /// Whether the pending rows have a sorted load, and all since then can be ingested with it.
     is_loading: bool,
@@ -98,28 +93,25 @@ impl Current {
         })?;
         let change_log = change_log::read_extent(database.db())?;
         let (replies, upgrade) = ReplyPacks::load(&rows)?;
-        let mut pending = PendingRows::default();
+        let mut pending = Pending::default();
         pending.add(upgrade.cleared, &upgrade.rows);
         Ok(Self {
             database: database.clone(),
             damage: damage.clone(),
-            settings: read_settings(&rows)?,
-            counters,
-            pending,
+            version: Version {
+                settings: read_settings(&rows)?,
+                counters,
+                pending,
+                replies: Arc::new(replies.into()),
+                names: Arc::new(NameFilter::new(empty_from).into()),
+            },
             events: EventLog::load(database.db())?,
-            replies,
-            names: NameFilter::new(empty_from),
             changed_keys: PendingKeys::after(index(&meta)),
             is_loading: false,
             loads: 0,
             written: Written { meta: meta.clone(), change_log },
             meta,
         })
-    }
-
-    pub fn rows(&self) -> CurrentRows<'_> {
-        let Self { database, damage, pending, names, replies, settings, counters, .. } = self;
-        CurrentRows { db: database.db(), damage, pending, names, replies, settings, counters }
     }
 
     /// Adds the changes of a batch that ends with the entry `last`.
@@ -132,23 +124,25 @@ impl Current {
     ) -> Result<(), RowsError> {
         self.changed_keys.add(&changes, last.index)?;
         self.events.add(events);
-        self.replies.pack(&mut changes)?;
+        self.version.replies.write().pack(&mut changes)?;
+        let mut names = self.version.names.write();
         for row in changes.rows.iter().filter(|row| row.value.is_some()) {
-            self.names.insert(row.key);
+            names.insert(row.key);
         }
+        drop(names);
         let is_load = self.is_loading || is_sorted_load(&changes);
-        self.pending.add(changes.cleared, &changes.rows);
+        self.version.pending.add(changes.cleared, &changes.rows);
         // Neither deleted ranges, nor the change log, nor events are ingested.
         self.is_loading = is_load
-            && self.pending.cleared().is_empty()
+            && self.version.pending.all().cleared().next().is_none()
             && self.events.changes_no_rows()
             && !changes.log_for_backup
             && self.written.change_log.is_none();
         if let Some(settings) = changes.settings {
-            self.settings = Some(settings);
+            self.version.settings = Some(settings);
         }
         if let Some(counters) = changes.state {
-            self.counters = counters;
+            self.version.counters = counters;
         }
         self.meta.last_log_id = Some(last);
         if let Some(membership) = membership {
@@ -159,13 +153,13 @@ impl Current {
 
     /// Whether the pending changes must be written before more are added.
     pub fn is_full(&self) -> bool {
+        let pending = self.version.pending.all();
         if self.is_loading && self.loads < SMALL_LOADS {
-            return self.pending.bytes() >= MAX_LOADED_BYTES;
+            return pending.bytes() >= MAX_LOADED_BYTES;
         } else if self.is_loading {
-            return self.pending.bytes() >= MAX_LARGE_BYTES
-                || self.pending.rows() >= MAX_LARGE_ROWS;
+            return pending.bytes() >= MAX_LARGE_BYTES || pending.rows() >= MAX_LARGE_ROWS;
         }
-        self.pending.is_full() || self.changed_keys.is_full() || self.events.is_full()
+        pending.is_full() || self.changed_keys.is_full() || self.events.is_full()
     }
 
     /// Writes the pending changes to the database, atomically. `None`: there are none. Blocks.
@@ -176,13 +170,14 @@ impl Current {
         let Some(last) = self.meta.last_log_id.filter(|id| Some(*id) != before.last_log_id) else {
             return Ok(None);
         };
+        let pending = self.version.pending.all();
         let (db, mut write) = (self.database.db(), WriteBatch::default());
         let membership = Some(&self.meta.last_membership).filter(|m| **m != before.last_membership);
         if self.is_loading && ingest::has_room(db) {
             let mut meta = WriteBatch::default();
             self.events.write(&mut meta).map_err(io::Error::other)?;
             database::put_meta(&mut meta, last, membership)?;
-            match Files::write(db, self.pending.changes(), &meta, pause) {
+            match Files::write(db, pending.changes(), &meta, pause) {
                 Ok(files) => {
                     let ingested = files.ingest(db).inspect_err(|e| self.damage.check_write(db, e));
                     ingested.map_err(io::Error::other)?;
@@ -193,12 +188,12 @@ impl Current {
                 }
             }
         }
-        for prefix in self.pending.cleared() {
+        for prefix in pending.cleared() {
             if let Some(end) = successor(prefix) {
-                write.delete_range(prefix.as_slice(), end.as_slice());
+                write.delete_range(prefix, end.as_slice());
             }
         }
-        for (number, (key, value)) in self.pending.changes().enumerate() {
+        for (number, (key, value)) in pending.changes().enumerate() {
             if number % ROWS_PER_STEP == 0 {
                 pause();
             }
@@ -223,7 +218,7 @@ impl Current {
         self.changed_keys = PendingKeys::after(index(&written.meta));
         self.loads += usize::from(self.is_loading);
         (self.written, self.is_loading) = (written, false);
-        self.pending.clear();
+        self.version.pending.clear();
         self.events.set_written();
     }
 }

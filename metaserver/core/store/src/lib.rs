@@ -6,6 +6,7 @@
 //! - `store`: applies batches, and admits readers. Start reading here.
 //! - [`command`]: the bytes of a command in the log.
 //! - `rows`: reads rows. `cache` is in front of it, and `name_filter` saves lookups of new names.
+//! - `disk`: tells reads of memory from those that wait for a file.
 //! - `current`, `pending`: the changes that RocksDB does not have yet.
 //! - `database`, `options`, `metrics`: RocksDB.
 //! - `change_log`, `reply_packs`: the changed keys for the backup; the rows of the retry cache.
@@ -19,6 +20,7 @@ pub mod command;
 mod current;
 mod damage;
 mod database;
+mod disk;
 mod event_log;
 mod ingest;
 mod metrics;

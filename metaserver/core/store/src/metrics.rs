@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 
 use crate::store::Store;
@@ -44,6 +45,18 @@ impl Collector for StoreMetrics {
             let gauge = ConstGauge::new(i64::try_from(value).unwrap_or(i64::MAX));
             let name = format!("metafs_rocksdb_{name}");
             gauge.encode(encoder.encode_descriptor(&name, help, None, gauge.metric_type())?)?;
+        }
+        let misses = &self.0.misses;
+        for (name, help, value) in [
+            ("metafs_store_misses", "Reads of rows that needed a file", misses.count() as f64),
+            (
+                "metafs_store_disk_wait_seconds",
+                "Time that reads of rows have waited for files",
+                misses.time().as_secs_f64(),
+            ),
+        ] {
+            let total = ConstCounter::new(value);
+            total.encode(encoder.encode_descriptor(name, help, None, total.metric_type())?)?;
         }
         if let Some(bytes) = self.0.event_bytes() {
             let gauge = ConstGauge::new(i64::try_from(bytes).unwrap_or(i64::MAX));

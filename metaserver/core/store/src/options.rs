@@ -88,6 +88,8 @@ pub fn database(caches: CacheSizes) -> Options {
     options.set_min_blob_size(MIN_BLOB_SIZE);
     options.set_blob_file_size(64 << 20);
     options.set_blob_compression_type(DBCompressionType::Lz4);
+    // So what was read ahead for a command is still in memory when it is applied.
+    options.set_blob_cache(&cache);
     options.set_enable_blob_gc(true);
     options.set_keep_log_file_num(3);
     options.set_max_log_file_size(1 << 20);

@@ -2,17 +2,24 @@
 //!
 //! Most rows change again soon: directories, counters, leases, open files. So the changes of many
 //! batches are collected here, and written together. See `docs/adr/0031-pending-rows.md`.
+//!
+//! A clone of [`Pending`] keeps seeing the changes as they were, while later batches are added.
 
 use std::ops::{Bound, ControlFlow, Range};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use metafs_namespace::{RowChange, RowChanges, RowMap, RowsError};
+use parking_lot::{RwLock, RwLockReadGuard};
 
 /// Number of rows at which they are written. Commands wait for that write, a few milliseconds.
 const MAX_ROWS: usize = 8192;
 
 /// Like [`MAX_ROWS`], for the bytes of all changes, including those that later ones have replaced.
 const MAX_BYTES: usize = 4 << 20;
+
+/// Number of rows that a scan copies at once. It holds no lock while it visits them.
+const SCAN_STEP: usize = 8;
 
 /// Takes a key and its value; breaks to end a scan.
 pub(crate) type Visitor<'a> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'a;
@@ -25,9 +32,18 @@ fn sort_prefix(key: &[u8]) -> u128 {
     u128::from_be_bytes(head)
 }
 
+#[derive(Clone)]
+struct Value {
+    /// Its place in [`PendingRows::values`]; `None`: deleted.
+    place: Option<Range<usize>>,
+    /// The number of the batch that wrote it.
+    batch: u64,
+    /// The position in [`PendingRows::replaced`] of the value before, if a clone may need it.
+    before: Option<usize>,
+}
+
 struct Row {
-    /// The place of the value in [`PendingRows::values`]; `None`: deleted.
-    value: Option<Range<usize>>,
+    value: Value,
     /// The database has no such row, so a deletion need not be written.
     is_new: bool,
 }
@@ -35,50 +51,50 @@ struct Row {
 /// The difference between the applied rows and those in the database.
 #[derive(Default)]
 pub(crate) struct PendingRows {
-    /// Prefixes under which all rows of the database are deleted.
-    cleared: Vec<Vec<u8>>,
+    /// Prefixes under which all rows of the database are deleted, each with its batch.
+    cleared: Vec<(u64, Vec<u8>)>,
     rows: RowMap<Row>,
+    replaced: Vec<Value>,
     values: Vec<u8>,
     bytes: usize,
 }
 
 impl PendingRows {
-    /// Deletes all rows under the `cleared` prefixes, and then applies `changes`.
-    pub fn add(&mut self, cleared: Vec<Vec<u8>>, changes: &RowChanges) {
-        for prefix in cleared {
-            self.rows.retain(|key| !key.starts_with(&prefix));
-            self.cleared.push(prefix);
+    fn set(&mut self, RowChange { key, value, is_new }: RowChange<'_>, batch: u64, is_read: bool) {
+        self.bytes += key.len() + value.map_or(0, <[u8]>::len);
+        let empty = |before| Value { place: None, batch, before };
+        let row = &mut self.rows.get_or_insert(key, || Row { value: empty(None), is_new }).value;
+        if is_read && row.batch != batch {
+            let before = Some(self.replaced.len());
+            self.replaced.push(std::mem::replace(row, empty(before)));
         }
-        self.rows.reserve(changes.len());
-        for RowChange { key, value, is_new } in changes.iter() {
-            self.bytes += key.len() + value.map_or(0, <[u8]>::len);
-            let row = self.rows.get_or_insert(key, || Row { value: None, is_new });
-            match (value, &row.value) {
-                (None, _) => row.value = None,
-                (Some(value), Some(place)) if place.len() == value.len() => {
-                    self.values[place.clone()].copy_from_slice(value);
-                }
-                (Some(value), _) => {
-                    row.value = Some(self.values.len()..self.values.len() + value.len());
-                    self.values.extend_from_slice(value);
-                }
+        match (value, &row.place) {
+            (None, _) => row.place = None,
+            (Some(value), Some(place)) if place.len() == value.len() => {
+                self.values[place.clone()].copy_from_slice(value);
+            }
+            (Some(value), _) => {
+                row.place = Some(self.values.len()..self.values.len() + value.len());
+                self.values.extend_from_slice(value);
             }
         }
     }
 
-    /// Removes all changes. Keeps their memory for the next ones, unless there were unusually many.
-    pub fn clear(&mut self) {
-        if self.rows.len() > 2 * MAX_ROWS || self.bytes > MAX_BYTES {
-            *self = Self::default();
-        }
-        self.cleared.clear();
-        self.rows.clear();
-        self.values.clear();
-        self.bytes = 0;
+    fn bytes_of(&self, value: &Value) -> Option<&[u8]> {
+        value.place.clone().map(|place| &self.values[place])
     }
 
-    fn value(&self, row: &Row) -> Option<&[u8]> {
-        row.value.clone().map(|place| &self.values[place])
+    /// The value of a row after `batch`. `None`: no batch until then has changed it.
+    fn value_at(&self, row: &Row, batch: u64) -> Option<Option<Bytes>> {
+        let mut value = &row.value;
+        while value.batch > batch {
+            value = &self.replaced[value.before?];
+        }
+        Some(self.bytes_of(value).map(Bytes::copy_from_slice))
+    }
+
+    fn cleared_at(&self, batch: u64) -> impl Iterator<Item = &[u8]> {
+        self.cleared.iter().filter(move |(by, _)| *by <= batch).map(|(_, prefix)| &prefix[..])
     }
 
     /// Whether the rows must be written before more are added.
@@ -96,13 +112,13 @@ impl PendingRows {
     }
 
     /// The prefixes to delete from the database, before [`PendingRows::changes`] are written.
-    pub fn cleared(&self) -> &[Vec<u8>] {
-        &self.cleared
+    pub fn cleared(&self) -> impl Iterator<Item = &[u8]> {
+        self.cleared_at(u64::MAX)
     }
 
     /// The rows to put (`Some`) or to delete, sorted.
     pub fn changes(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
-        let rows = self.rows.iter().filter(|(_, row)| row.value.is_some() || !row.is_new);
+        let rows = self.rows.iter().filter(|(_, row)| row.value.place.is_some() || !row.is_new);
         let mut sorted = Vec::with_capacity(self.rows.len());
         sorted.extend(rows.map(|(key, row)| (sort_prefix(key), key, row)));
         if sorted.len() > 2 * MAX_ROWS {
@@ -111,11 +127,68 @@ impl PendingRows {
         } else {
             sorted.sort_unstable_by_key(|(prefix, key, _)| (*prefix, *key));
         }
-        sorted.into_iter().map(|(_, key, row)| (key, self.value(row)))
+        sorted.into_iter().map(|(_, key, row)| (key, self.bytes_of(&row.value)))
+    }
+}
+
+/// The pending rows as of one batch. Only the original may change them, no clone.
+#[derive(Clone, Default)]
+pub(crate) struct Pending {
+    rows: Arc<RwLock<PendingRows>>,
+    batch: u64,
+}
+
+/// A key, and its value unless the row is deleted.
+type Copied = (Vec<u8>, Option<Bytes>);
+
+impl Pending {
+    /// Deletes all rows under the `cleared` prefixes, and then applies `changes`.
+    pub fn add(&mut self, cleared: Vec<Vec<u8>>, changes: &RowChanges) {
+        self.batch += 1;
+        let (is_read, mut all) = (Arc::strong_count(&self.rows) > 1, self.rows.write());
+        for prefix in cleared {
+            let keys = all.rows.iter().map(|(key, _)| key).filter(|key| key.starts_with(&prefix));
+            for key in &keys.map(<[u8]>::to_vec).collect::<Vec<_>>() {
+                all.set(RowChange { key, value: None, is_new: false }, self.batch, is_read);
+            }
+            all.cleared.push((self.batch, prefix));
+        }
+        all.rows.reserve(changes.len());
+        for change in changes.iter() {
+            all.set(change, self.batch, is_read);
+        }
     }
 
-    fn is_cleared(&self, key: &[u8]) -> bool {
-        self.cleared.iter().any(|prefix| key.starts_with(prefix))
+    /// Removes all changes. Keeps their memory for the next ones, unless there were unusually many
+    /// or a clone needs them.
+    pub fn clear(&mut self) {
+        match Arc::get_mut(&mut self.rows).map(RwLock::get_mut) {
+            Some(PendingRows { cleared, rows, replaced, values, bytes })
+                if rows.len() <= 2 * MAX_ROWS && *bytes <= MAX_BYTES =>
+            {
+                cleared.clear();
+                rows.clear();
+                replaced.clear();
+                values.clear();
+                *bytes = 0;
+            }
+            _ => *self = Self::default(),
+        }
+    }
+
+    /// The changes of all batches, to write them.
+    pub fn all(&self) -> RwLockReadGuard<'_, PendingRows> {
+        self.rows.read()
+    }
+
+    fn copy(&self, prefix: &[u8], from: Bound<&[u8]>) -> Vec<Copied> {
+        let all = self.all();
+        let rows = all.rows.scan(prefix, from);
+        rows.filter_map(|(key, row)| {
+            all.value_at(row, self.batch).map(|value| (key.to_vec(), value))
+        })
+        .take(SCAN_STEP)
+        .collect()
     }
 
     /// Reads a row. `get_stored` reads it from the database.
@@ -124,44 +197,53 @@ impl PendingRows {
         key: &[u8],
         get_stored: impl FnOnce() -> Result<Option<Bytes>, RowsError>,
     ) -> Result<Option<Bytes>, RowsError> {
-        match self.rows.get(key) {
-            Some(row) => Ok(self.value(row).map(Bytes::copy_from_slice)),
-            None if self.is_cleared(key) => Ok(None),
-            None => get_stored(),
+        let all = self.all();
+        match all.rows.get(key).and_then(|row| all.value_at(row, self.batch)) {
+            Some(value) => Ok(value),
+            None if all.cleared_at(self.batch).any(|prefix| key.starts_with(prefix)) => Ok(None),
+            None => {
+                drop(all);
+                get_stored()
+            }
         }
     }
 
-    /// Implements [`metafs_namespace::Rows::scan`]. `scan_stored` does the same in the database.
+    /// Implements [`metafs_namespace::Rows::try_scan`]. `scan_stored` does the same in the database.
     pub fn scan(
         &self,
         prefix: &[u8],
         from: Bound<&[u8]>,
         visit: &mut Visitor<'_>,
-        scan_stored: impl FnOnce(&mut Visitor<'_>) -> Result<(), RowsError>,
-    ) -> Result<(), RowsError> {
-        let rows = self.rows.scan(prefix, from);
-        let mut pending = rows.map(|(key, row)| (key, self.value(row))).peekable();
-        let mut visit_present = |(key, value): (&[u8], Option<&[u8]>)| {
+        scan_stored: impl FnOnce(&mut Visitor<'_>) -> Result<bool, RowsError>,
+    ) -> Result<bool, RowsError> {
+        let cleared: Vec<_> = self.all().cleared_at(self.batch).map(<[u8]>::to_vec).collect();
+        let is_cleared = |key: &[u8]| cleared.iter().any(|prefix| key.starts_with(prefix));
+        let steps = std::iter::successors(Some(self.copy(prefix, from)), |step| {
+            step.get(SCAN_STEP - 1).map(|(last, _)| self.copy(prefix, Bound::Excluded(last)))
+        });
+        let mut pending = steps.flatten().peekable();
+        let mut visit_present = |key: &[u8], value: Option<&[u8]>| {
             value.map_or(ControlFlow::Continue(()), |value| visit(key, value))
         };
         let mut visit_through = |key: &[u8], stored: &[u8]| {
-            while let Some(earlier) = pending.next_if(|(other, _)| *other < key) {
-                visit_present(earlier)?;
+            while let Some((earlier, value)) = pending.next_if(|(other, _)| &other[..] < key) {
+                visit_present(&earlier, value.as_deref())?;
             }
-            let newer = pending.next_if(|(other, _)| *other == key);
-            visit_present(newer.unwrap_or((key, (!self.is_cleared(key)).then_some(stored))))
+            match pending.next_if(|(other, _)| other == key) {
+                Some((_, newer)) => visit_present(key, newer.as_deref()),
+                None => visit_present(key, (!is_cleared(key)).then_some(stored)),
+            }
         };
         let mut flow = ControlFlow::Continue(());
-        if !self.is_cleared(prefix) {
-            scan_stored(&mut |key, value| {
+        let is_whole = is_cleared(prefix)
+            || scan_stored(&mut |key, value| {
                 flow = visit_through(key, value);
                 flow
             })?;
+        if is_whole && flow.is_continue() {
+            let _ = pending.try_for_each(|(key, value)| visit_present(&key, value.as_deref()));
         }
-        if flow.is_continue() {
-            let _ = pending.try_for_each(visit_present);
-        }
-        Ok(())
+        Ok(is_whole)
     }
 }
 
@@ -178,6 +260,8 @@ mod tests {
         Clear(Vec<u8>),
         /// Readers may come after the write, and before the pending rows are dropped.
         Write,
+        /// A query starts, or all end.
+        Read(bool),
     }
 
     /// Short and long keys, of which many are prefixes of others.
@@ -191,6 +275,7 @@ mod tests {
             12 => (key(), any::<Option<u8>>()).prop_map(|(key, value)| Step::Set(key, value)),
             1 => key().prop_map(Step::Clear),
             2 => Just(Step::Write),
+            3 => any::<bool>().prop_map(Step::Read),
         ]
     }
 
@@ -200,7 +285,7 @@ mod tests {
 
     fn first_rows(
         limit: usize,
-        scan: impl FnOnce(&mut Visitor<'_>) -> Result<(), RowsError>,
+        scan: impl FnOnce(&mut Visitor<'_>) -> Result<bool, RowsError>,
     ) -> Vec<(Vec<u8>, Vec<u8>)> {
         let mut found = Vec::new();
         scan(&mut |key, value| {
@@ -214,10 +299,10 @@ mod tests {
     proptest! {
         #[test]
         fn reads_are_those_of_a_database_that_gets_each_change_at_once(
-            steps in prop::collection::vec((step(), key(), key(), 1usize..8), 1..80),
+            steps in prop::collection::vec((step(), key(), key(), 1usize..16), 1..80),
         ) {
             let (mut model, mut stored) = (MemoryRows::default(), MemoryRows::default());
-            let mut pending = PendingRows::default();
+            let (mut pending, mut readers) = (Pending::default(), Vec::new());
             for (step, prefix, key, limit) in steps {
                 let mut changes = Changes::default();
                 match &step {
@@ -226,24 +311,33 @@ mod tests {
                         changes.rows.push(change(key, value, !model.rows.contains_key(key)));
                     }
                     Step::Clear(prefix) => changes.cleared.push(prefix.clone()),
+                    Step::Read(false) => readers.clear(),
+                    Step::Read(true) => {
+                        readers.push((pending.clone(), stored.clone(), model.clone()));
+                    }
                     Step::Write => {
+                        let pending = pending.all();
                         prop_assert!(pending.changes().is_sorted());
                         let rows = pending.changes().map(|(key, value)| change(key, value, false));
-                        let (rows, cleared) = (rows.collect(), pending.cleared().to_vec());
+                        let rows = rows.collect();
+                        let cleared = pending.cleared().map(<[u8]>::to_vec).collect();
                         stored.apply(Changes { cleared, rows, ..Changes::default() });
                         prop_assert_eq!(&stored, &model);
                     }
                 }
                 pending.add(changes.cleared.clone(), &changes.rows);
                 model.apply(changes);
-                let value = pending.get(&key, || stored.get(&key)).unwrap();
-                prop_assert_eq!(value, model.get(&key).unwrap());
-                for from in [Bound::Unbounded, Bound::Included(&*key), Bound::Excluded(&*key)] {
-                    let found = first_rows(limit, |visit| {
-                        pending.scan(&prefix, from, visit, |each| stored.scan(&prefix, from, each))
-                    });
-                    let expected = first_rows(limit, |visit| model.scan(&prefix, from, visit));
-                    prop_assert_eq!(found, expected);
+                let earlier = readers.iter().map(|reader| (&reader.0, &reader.1, &reader.2));
+                for (pending, stored, model) in earlier.chain([(&pending, &stored, &model)]) {
+                    let value = pending.get(&key, || stored.get(&key)).unwrap();
+                    prop_assert_eq!(value, model.get(&key).unwrap());
+                    for from in [Bound::Unbounded, Bound::Included(&*key), Bound::Excluded(&*key)] {
+                        let found = first_rows(limit, |visit| {
+                            pending.scan(&prefix, from, visit, |f| stored.try_scan(&prefix, from, f))
+                        });
+                        let expected = first_rows(limit, |f| model.try_scan(&prefix, from, f));
+                        prop_assert_eq!(found, expected);
+                    }
                 }
                 if matches!(step, Step::Write) {
                     pending.clear();
@@ -254,9 +348,9 @@ mod tests {
 
     #[test]
     fn row_that_is_created_and_deleted_is_never_written() {
-        let mut pending = PendingRows::default();
+        let mut pending = Pending::default();
         pending.add(Vec::new(), &[change(b"key", Some(b"value"), true)].into_iter().collect());
         pending.add(Vec::new(), &[change(b"key", None, false)].into_iter().collect());
-        assert_eq!(pending.changes().count(), 0);
+        assert_eq!(pending.all().changes().count(), 0);
     }
 }

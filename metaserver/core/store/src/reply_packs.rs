@@ -196,24 +196,28 @@ impl ReplyPacks {
         Ok(())
     }
 
-    /// Returns the reply of a call. `get` reads a row.
-    pub fn reply(
-        &self,
-        (generation, call): (u64, Call<'_>),
-        get: impl Fn(&[u8]) -> Result<Option<Bytes>, RowsError>,
-    ) -> Result<Option<Bytes>, RowsError> {
-        let Some(index) = self.generations.get(&generation) else { return Ok(None) };
-        for number in index.packs(call) {
-            let pack = get(&pack_key(generation, number))?;
-            let pack = pack.ok_or_else(|| error("a pack is missing"))?;
-            let mut found = None;
-            unpack(&pack, |other, reply| found = found.or((other == call).then_some(reply)))?;
-            if let Some(reply) = found {
-                return Ok(Some(pack.slice_ref(reply)));
-            }
-        }
-        Ok(None)
+    /// Returns the numbers of the packs that may have the reply of a call.
+    pub fn packs_of(&self, (generation, call): (u64, Call<'_>)) -> Vec<u32> {
+        self.generations.get(&generation).into_iter().flat_map(|index| index.packs(call)).collect()
     }
+}
+
+/// Returns the reply of a call, if one of `packs` has it. `get` reads a row.
+pub(crate) fn find_reply(
+    (generation, call): (u64, Call<'_>),
+    packs: &[u32],
+    get: impl Fn(&[u8]) -> Result<Option<Bytes>, RowsError>,
+) -> Result<Option<Bytes>, RowsError> {
+    for number in packs {
+        let pack = get(&pack_key(generation, *number))?;
+        let pack = pack.ok_or_else(|| error("a pack is missing"))?;
+        let mut found = None;
+        unpack(&pack, |other, reply| found = found.or((other == call).then_some(reply)))?;
+        if let Some(reply) = found {
+            return Ok(Some(pack.slice_ref(reply)));
+        }
+    }
+    Ok(None)
 }
 
 /// Bytes that are encoded at once. A plain slice is encoded one byte at a time.
@@ -253,7 +257,8 @@ mod tests {
     }
 
     fn reply(packs: &ReplyPacks, rows: &MemoryRows, key: &[u8]) -> Option<Bytes> {
-        packs.reply(keys::split_retry(key).unwrap(), |key| rows.get(key)).unwrap()
+        let call = keys::split_retry(key).unwrap();
+        find_reply(call, &packs.packs_of(call), |key| rows.get(key)).unwrap()
     }
 
     proptest! {
@@ -303,7 +308,8 @@ mod tests {
         let mut packs = ReplyPacks::default();
         packs.pack(&mut replies((0..1000).step_by(2).map(|call| (4, call)))).unwrap();
         for key in (1..1000).step_by(2).map(|call| key(4, call)) {
-            let found = packs.reply(keys::split_retry(&key).unwrap(), |_| panic!("read a pack"));
+            let call = keys::split_retry(&key).unwrap();
+            let found = find_reply(call, &packs.packs_of(call), |_| panic!("read a pack"));
             assert_eq!(found.unwrap(), None);
         }
     }

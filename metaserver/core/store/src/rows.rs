@@ -11,50 +11,41 @@ use bytes::Bytes;
 use metafs_namespace::inode::Dentry;
 use metafs_namespace::state::State;
 use metafs_namespace::{Rows, RowsError, Settings, keys, read_dentry};
-use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ErrorKind, ReadOptions, Snapshot};
+use parking_lot::RwLock;
+use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
 
 use crate::change_log;
 use crate::damage::Damage;
+use crate::disk::StoredRows;
 use crate::name_filter::NameFilter;
-use crate::pending::{PendingRows, Visitor};
-use crate::reply_packs::ReplyPacks;
+use crate::pending::{Pending, Visitor};
+use crate::reply_packs::{ReplyPacks, find_reply};
 
-/// The number of consecutive deleted or replaced rows at which [`Rows::try_scan`] gives up.
-const MAX_SKIPPED: u64 = 256;
-
-/// Reads the rows as of the last applied entry.
-pub(crate) struct CurrentRows<'a> {
-    pub db: &'a DB,
-    pub damage: &'a Damage,
-    pub pending: &'a PendingRows,
-    pub names: &'a NameFilter,
-    pub replies: &'a ReplyPacks,
-    pub settings: &'a Option<Arc<Settings>>,
-    pub counters: &'a State,
+/// What readers need besides the database, as of one batch. A clone stays at that batch.
+#[derive(Clone)]
+pub(crate) struct Version {
+    pub pending: Pending,
+    /// Later batches add to these two. That costs a clone a lookup in vain at most.
+    pub names: Arc<RwLock<NameFilter>>,
+    pub replies: Arc<RwLock<ReplyPacks>>,
+    pub settings: Option<Arc<Settings>>,
+    pub counters: State,
 }
 
-impl CurrentRows<'_> {
-    fn failed(&self, error: rocksdb::Error) -> RowsError {
-        let error = storage_error(error);
-        self.damage.check_read(self.db, &error);
-        error
-    }
+/// Reads the rows as of the last entry that was applied when the reader started.
+pub(crate) struct CurrentRows<'a> {
+    pub stored: StoredRows<'a>,
+    pub version: &'a Version,
 }
 
 impl Rows for CurrentRows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        let get = |key: &[u8]| {
-            self.pending.get(key, || {
-                let value =
-                    self.db.get_pinned(key).inspect_err(|e| self.damage.check_read(self.db, e));
-                let value = value.map_err(storage_error)?;
-                Ok(value.map(|v| Bytes::copy_from_slice(&v)))
-            })
-        };
-        match keys::split_retry(key) {
-            Some(call) => self.replies.reply(call, get),
-            None => get(key),
-        }
+        let get = |key: &[u8]| self.version.pending.get(key, || self.stored.get(key));
+        let Some(call) = keys::split_retry(key) else { return get(key) };
+        let packs = self.version.replies.read().packs_of(call);
+        // A pack of a later batch is empty to this reader.
+        let later = self.stored.snapshot.as_ref().map(|_| Bytes::new());
+        find_reply(call, &packs, |key| Ok(get(key)?.or(later.clone())))
     }
 
     fn scan(
@@ -63,10 +54,8 @@ impl Rows for CurrentRows<'_> {
         from: Bound<&[u8]>,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), RowsError> {
-        self.pending.scan(prefix, from, visit, |visit| {
-            let iterator = self.db.raw_iterator_opt(scan_options(prefix));
-            scan(iterator, prefix, from, visit).map_err(|error| self.failed(error))
-        })
+        let Self { stored, version } = self;
+        version.pending.scan(prefix, from, visit, |f| stored.scan(prefix, from, false, f)).map(drop)
     }
 
     fn try_scan(
@@ -75,27 +64,21 @@ impl Rows for CurrentRows<'_> {
         from: Bound<&[u8]>,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<bool, RowsError> {
-        let (mut options, mut has_given_up) = (scan_options(prefix), false);
-        options.set_max_skippable_internal_keys(MAX_SKIPPED);
-        let result = self.pending.scan(prefix, from, visit, |visit| {
-            scan(self.db.raw_iterator_opt(options), prefix, from, visit).map_err(|error| {
-                has_given_up = error.kind() == ErrorKind::Incomplete;
-                if has_given_up { storage_error(error) } else { self.failed(error) }
-            })
-        });
-        if has_given_up { Ok(false) } else { result.map(|()| true) }
+        let Self { stored, version } = self;
+        version.pending.scan(prefix, from, visit, |f| stored.scan(prefix, from, true, f))
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        if self.names.is_absent(parent, name) { Ok(None) } else { read_dentry(self, parent, name) }
+        let is_absent = self.version.names.read().is_absent(parent, name);
+        if is_absent { Ok(None) } else { read_dentry(self, parent, name) }
     }
 
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
-        Ok(Cow::Borrowed(self.settings))
+        Ok(Cow::Borrowed(&self.version.settings))
     }
 
     fn state(&self) -> Result<Cow<'_, State>, RowsError> {
-        Ok(Cow::Borrowed(self.counters))
+        Ok(Cow::Borrowed(&self.version.counters))
     }
 }
 
@@ -157,11 +140,11 @@ impl Rows for SnapshotRows<'_> {
     }
 }
 
-fn storage_error(error: rocksdb::Error) -> RowsError {
+pub(crate) fn storage_error(error: rocksdb::Error) -> RowsError {
     RowsError::Storage(error.to_string())
 }
 
-fn scan_options(prefix: &[u8]) -> ReadOptions {
+pub(crate) fn scan_options(prefix: &[u8]) -> ReadOptions {
     let mut options = ReadOptions::default();
     if let Some(end) = successor(prefix) {
         options.set_iterate_upper_bound(end);
@@ -177,7 +160,7 @@ pub(crate) fn successor(prefix: &[u8]) -> Option<Vec<u8>> {
     Some(end)
 }
 
-fn scan<D: DBAccess>(
+pub(crate) fn scan<D: DBAccess>(
     mut iterator: DBRawIteratorWithThreadMode<'_, D>,
     prefix: &[u8],
     from: Bound<&[u8]>,

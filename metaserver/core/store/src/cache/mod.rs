@@ -17,5 +17,5 @@ mod tables;
 mod testing;
 mod weight;
 
-pub(crate) use read::Cached;
+pub(crate) use read::{Access, Cached};
 pub(crate) use tables::Cache;

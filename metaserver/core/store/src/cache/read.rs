@@ -14,13 +14,35 @@ use metafs_namespace::{Children, Rows, RowsError, Settings, read_child, read_chi
 use super::tables::{Cache, is_hot, is_in_use};
 use crate::place::Place;
 
-/// Rows with a cache to which all their changes were published.
-pub(crate) struct Cached<'a, R> {
-    pub cache: &'a Cache,
+/// Lends the cache. No batch is published meanwhile, so `f` must not read rows or call `with`.
+pub(crate) trait Access {
+    fn with<T>(&self, f: impl FnOnce(&Cache) -> T) -> T;
+}
+
+impl Access for &Cache {
+    fn with<T>(&self, f: impl FnOnce(&Cache) -> T) -> T {
+        f(self)
+    }
+}
+
+/// Rows with a cache to which all their changes were published, and perhaps later ones.
+pub(crate) struct Cached<A, R> {
+    pub cache: A,
+    /// The [`Cache::version`] that matches the rows.
+    pub version: u64,
+    pub fills: bool,
     pub rows: R,
 }
 
-impl<R: Rows> Cached<'_, R> {
+impl<A: Access, R: Rows> Cached<A, R> {
+    fn find<T>(&self, f: impl FnOnce(&Cache) -> Option<T>) -> Option<T> {
+        self.cache.with(|cache| if cache.version() == self.version { f(cache) } else { None })
+    }
+
+    fn fill(&self, f: impl FnOnce(&Cache)) {
+        self.find(|cache| self.fills.then(|| f(cache)));
+    }
+
     fn uncached_child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
         let Some(entry) = self.dentry(parent, name)? else { return Ok(None) };
         // The second read reports an entry without an inode.
@@ -29,15 +51,15 @@ impl<R: Rows> Cached<'_, R> {
     }
 }
 
-impl<R: Rows> Rows for Cached<'_, R> {
+impl<A: Access, R: Rows> Rows for Cached<A, R> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
         if !is_hot(key) {
             return self.rows.get(key);
         }
-        if let Some(value) = self.cache.hot.get(key) {
+        if let Some(value) = self.find(|c| c.hot.get(key)) {
             return Ok(value);
         }
-        self.rows.get(key).inspect(|value| self.cache.hot.insert(key.to_vec(), value.clone()))
+        self.rows.get(key).inspect(|value| self.fill(|c| c.hot.insert(key.to_vec(), value.clone())))
     }
 
     fn scan(
@@ -59,18 +81,21 @@ impl<R: Rows> Rows for Cached<'_, R> {
     }
 
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-        if let Some(inode) = self.cache.inodes.get(&id) {
+        if let Some(inode) = self.find(|c| c.inodes.get(&id)) {
             return Ok(Some(inode));
         }
-        Ok(self.rows.inode(id)?.inspect(|inode| self.cache.inodes.insert(id, inode.clone())))
+        Ok(self.rows.inode(id)?.inspect(|inode| self.fill(|c| c.inodes.insert(id, inode.clone()))))
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        let (entries, place) = (&self.cache.entries, Place::new(parent, name));
-        if let Some(entry) = entries.dentry(place) {
+        let place = Place::new(parent, name);
+        if let Some(entry) = self.find(|c| c.entries.dentry(place)) {
             return Ok(Some(entry));
         }
-        Ok(self.rows.dentry(parent, name)?.inspect(|entry| entries.set_dentry(place, Some(*entry))))
+        Ok(self
+            .rows
+            .dentry(parent, name)?
+            .inspect(|entry| self.fill(|c| c.entries.set_dentry(place, Some(*entry)))))
     }
 
     fn inode_of(
@@ -80,7 +105,7 @@ impl<R: Rows> Rows for Cached<'_, R> {
         entry: Dentry,
     ) -> Result<Option<Arc<Inode>>, RowsError> {
         if entry.kind == Kind::File
-            && let Some(inode) = self.cache.entries.file(Place::new(parent, name))
+            && let Some(inode) = self.find(|c| c.entries.file(Place::new(parent, name)))
             && inode.id == entry.child
         {
             return Ok(Some(Arc::new(inode)));
@@ -88,72 +113,73 @@ impl<R: Rows> Rows for Cached<'_, R> {
         if entry.kind != Kind::File {
             return self.inode(entry.child);
         }
-        if let Some(inode) = self.cache.inodes.get(&entry.child) {
+        if let Some(inode) = self.find(|c| c.inodes.get(&entry.child)) {
             return Ok(Some(inode));
         }
         // The table of entries does not keep open files, or those with an ACL.
         Ok(self.rows.inode(entry.child)?.inspect(|inode| {
             let place = Place::new(parent, name);
-            if inode.acl.is_some() || is_in_use(inode) || self.cache.reread.is_repeated(place.hash)
+            if inode.acl.is_some()
+                || is_in_use(inode)
+                || self.cache.with(|c| c.reread.is_repeated(place.hash))
             {
-                self.cache.inodes.insert(entry.child, inode.clone());
+                self.fill(|c| c.inodes.insert(entry.child, inode.clone()));
             }
         }))
     }
 
     fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
-        let Cache { paths, entries, .. } = self.cache;
         let place = Place::new(parent, name);
-        if let Some(inode) = paths.get(place) {
+        if let Some(inode) = self.find(|c| c.paths.get(place)) {
             return Ok(Some(inode));
         }
-        let inode = match entries.file(place) {
+        let inode = match self.find(|c| c.entries.file(place)) {
             Some(inode) => Arc::new(inode),
             None => match self.uncached_child(parent, name)? {
                 Some(inode) if inode.is_at(parent, name) => {
-                    entries.set_inode(place, &inode);
+                    self.fill(|c| c.entries.set_inode(place, &inode));
                     inode
                 }
                 // In a bulk load, an inode may not match its entry yet.
                 other => return Ok(other),
             },
         };
-        if inode.is_directory() || self.cache.read_files.is_repeated(place.hash) {
-            paths.insert(place, &inode);
+        if inode.is_directory() || self.cache.with(|c| c.read_files.is_repeated(place.hash)) {
+            self.fill(|c| c.paths.insert(place, &inode));
         }
         Ok(Some(inode))
     }
 
     fn children(&self, directory: u64) -> Result<Arc<Children>, RowsError> {
-        if let Some(listing) = self.cache.listings.get(&directory) {
+        if let Some(listing) = self.find(|c| c.listings.get(&directory)) {
             return Ok(listing);
         }
         let listing = read_children(self, directory)?;
-        if self.cache.listed.is_repeated(Place::new(directory, b"").hash) {
-            self.cache.has_listings.store(true, Ordering::Relaxed);
-            self.cache.listings.insert(directory, listing.clone());
+        if self.cache.with(|c| c.listed.is_repeated(Place::new(directory, b"").hash)) {
+            self.fill(|c| c.has_listings.store(true, Ordering::Relaxed));
+            self.fill(|c| c.listings.insert(directory, listing.clone()));
         }
         Ok(listing)
     }
 
     fn page(&self, directory: u64, after: &[u8], limit: usize) -> Result<Arc<Children>, RowsError> {
         let key = (directory, after.to_vec(), limit);
-        if let Some(page) = self.cache.pages.lock().get(&key) {
+        if let Some(page) = self.find(|c| c.pages.lock().get(&key)) {
             return Ok(page);
         }
         let page = read_page(self, directory, after, limit)?;
-        self.cache.has_listings.store(true, Ordering::Relaxed);
-        self.cache.pages.lock().insert(key, page.clone());
+        self.fill(|c| c.has_listings.store(true, Ordering::Relaxed));
+        self.fill(|c| c.pages.lock().insert(key, page.clone()));
         Ok(page)
     }
 
     fn block(&self, file: u64, index: u32) -> Result<Option<FileBlock>, RowsError> {
-        if let Some(block) = self.cache.blocks.get(&(file, index)) {
+        if let Some(block) = self.find(|c| c.blocks.get(&(file, index))) {
             return Ok(Some(block));
         }
         let block = self.rows.block(file, index)?;
         if let Some(block) = block.as_ref().filter(|block| block.pipeline.is_none()) {
-            self.cache.blocks.insert((file, index), block.clone());
+            self.fill(|c| c.blocks.insert((file, index), block.clone()));
         }
         Ok(block)
     }

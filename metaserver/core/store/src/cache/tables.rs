@@ -43,6 +43,7 @@ pub(crate) struct Cache {
     pub(super) listed: Admission,
     /// Whether a listing was ever cached. A standby has none to drop.
     pub(super) has_listings: AtomicBool,
+    version: u64,
 }
 
 impl Cache {
@@ -66,11 +67,18 @@ impl Cache {
             reread: Admission::new(items(inodes) / 2),
             listed: Admission::new(items(listings) / 10),
             has_listings: AtomicBool::new(false),
+            version: 0,
         }
+    }
+
+    /// Rises with each change of the rows.
+    pub fn version(&self) -> u64 {
+        self.version
     }
 
     /// Replaces or drops all that is cached under the key and at the place of each changed row.
     pub fn publish(&mut self, changes: &Changes) {
+        self.version += 1;
         if !names_all_places(changes) {
             return self.clear();
         }
@@ -120,7 +128,9 @@ impl Cache {
             reread: _,
             listed: _,
             has_listings: _,
+            version,
         } = self;
+        *version += 1;
         hot.clear();
         inodes.clear();
         entries.clear();

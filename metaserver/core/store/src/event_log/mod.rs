@@ -9,7 +9,9 @@ mod reclaim;
 use metafs_namespace::events::log::{EventExtent, PageReader, Recorder, Row, Tail};
 use metafs_namespace::keys::table;
 use metafs_namespace::{RowsError, keys};
-use rocksdb::{DB, ReadOptions, Snapshot, WriteBatch};
+use rocksdb::{DB, ReadOptions, ReadTier, Snapshot, WriteBatch};
+
+use crate::disk::{Misses, is_miss};
 
 pub(crate) use reclaim::Reclaimer;
 
@@ -137,19 +139,28 @@ pub(crate) struct Captured<'a> {
 
 impl Captured<'_> {
     /// Passes rows to `page` until it is full.
-    pub fn read(&self, page: &mut PageReader) -> Result<(), RowsError> {
-        if let (Some(snapshot), Some(from)) = (&self.stored, page.needs()) {
+    pub fn read(&self, page: &mut PageReader, misses: &Misses) -> Result<(), RowsError> {
+        let mut read_stored = |tier| -> Result<_, RowsError> {
+            let (Some(snapshot), Some(from)) = (&self.stored, page.needs()) else {
+                return Ok(Ok(()));
+            };
             let mut options = ReadOptions::default();
             options.set_iterate_upper_bound(row_key(u64::MAX));
             options.fill_cache(false);
+            options.set_read_tier(tier);
             let mut rows = snapshot.raw_iterator_opt(options);
             rows.seek(row_key(from));
             while let Some(records) = rows.value().filter(|_| page.needs().is_some()) {
                 page.read(records)?;
                 rows.next();
             }
-            rows.status().map_err(error)?;
+            Ok(rows.status())
+        };
+        let mut status = read_stored(ReadTier::BlockCache)?;
+        if status.as_ref().is_err_and(is_miss) {
+            status = misses.wait(|| read_stored(ReadTier::All)).0?;
         }
+        status.map_err(error)?;
         self.pending.iter().try_for_each(|row| page.read(&row.records))
     }
 }

@@ -15,12 +15,13 @@ impl Store {
     pub fn events(&self, from: u64, limit: usize) -> Result<EventPage, Failure> {
         let applied = self.applied.read();
         let (current, database) = (&applied.current, applied.current.database.clone());
-        let state_id = current.counters.state_id_base.saturating_add(index(&current.meta));
+        let state_id = current.version.counters.state_id_base.saturating_add(index(&current.meta));
         let mut page = PageReader::new(current.events.tail().extent(), state_id, from, limit)?;
         let rows = page.needs().map(|from| current.events.capture(database.db(), from));
         drop(applied);
         if let Some(rows) = rows {
-            rows.read(&mut page).inspect_err(|e| self.damage.check_read(database.db(), e))?;
+            rows.read(&mut page, &self.misses)
+                .inspect_err(|e| self.damage.check_read(database.db(), e))?;
         }
         Ok(page.finish())
     }

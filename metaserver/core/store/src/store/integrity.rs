@@ -5,9 +5,11 @@ use std::{fs, io};
 
 use metafs_consensus::identity::Identity;
 use metafs_consensus::{OnProgress, Space, Verdict};
-use metafs_namespace::{Batch, Command, RowsError};
+use metafs_namespace::{Command, RowsError};
 
 use super::Store;
+use super::read_ahead::rehearse;
+use crate::disk::OnMiss;
 use crate::{damage, database, verify};
 
 impl Store {
@@ -32,11 +34,7 @@ impl Store {
 
     /// Reads the rows that `command` needs now, without the cache of rows. Changes nothing.
     pub fn check_readable(&self, command: &Command) -> Result<(), RowsError> {
-        let applied = self.applied.read();
-        let rows = applied.current.rows();
-        let mut batch = Batch::new(&rows)?;
-        let _reply = batch.apply(command)?;
-        batch.finish().map(drop)
+        self.with_version(OnMiss::Load, |cached| rehearse(&cached.rows, command))
     }
 
     /// Reads all rows from the files, and remembers damage. Blocks, but not the state machine.

@@ -2,14 +2,18 @@
 //!
 //! One thread at a time applies log entries. It computes the changes of a batch under the read
 //! lock. Then it takes the write lock for a short time, to add them to the pending rows and to
-//! update the cache. Readers hold the read lock for one query, and never wait for a write to
-//! RocksDB. Raft, health probes and the network read the [`Summary`], which needs neither lock.
+//! update the cache. A query in memory holds the read lock. One that may need the disk holds none:
+//! see `reads`. Neither waits for a write to RocksDB. Raft, health probes and the network read the
+//! [`Summary`], which needs neither lock.
 //!
 //! The database has no write-ahead log, because the Raft log serves as one: rows are durable only
 //! after a flush, and log entries are kept until then.
 
+mod batch;
 mod events;
 mod integrity;
+mod read_ahead;
+mod reads;
 #[cfg(test)]
 mod tests;
 
@@ -19,31 +23,26 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use metafs_consensus::identity::Identity;
-use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta, StoredMembership};
+use metafs_consensus::types::{Entry, LogId, Outcome, SnapshotMeta};
 use metafs_consensus::{FatalReason, Observers, OnProgress, Pace, StateMachine, Verdict, Volume};
 use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::events::log::Recorder;
 use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::state::State;
-use metafs_namespace::{Batch, Restrictions, Rows, RowsError, Settings};
-use openraft::EntryPayload;
+use metafs_namespace::{Restrictions, RowsError, Settings};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{FlushOptions, Options};
 
-use crate::cache::{Cache, Cached};
-use crate::command::{self, CommandResult};
+use crate::cache::Cache;
 use crate::current::{Current, index};
 use crate::damage::Damage;
 use crate::database::{self, Database};
+use crate::disk::{Misses, OnMiss};
 use crate::event_log::Reclaimer;
 use crate::options::{self, CacheSizes};
-use crate::rows::{CurrentRows, SnapshotRows};
+use crate::rows::SnapshotRows;
 use crate::verify;
-
-/// Number of entries between two pauses. They take some tens of microseconds.
-const ENTRIES_PER_STEP: usize = 16;
 
 /// The storage of the state machine, shared by the apply thread, readers and snapshots.
 pub struct Store {
@@ -58,6 +57,8 @@ pub struct Store {
     summary: RwLock<Summary>,
     block_changes: Mutex<BlockChanges>,
     damage: Arc<Damage>,
+    pub(crate) misses: Misses,
+    checks: Mutex<read_ahead::Checks>,
     reclaimer: Reclaimer,
     /// See [`Store::stall`].
     stalled: OnceLock<String>,
@@ -69,12 +70,6 @@ pub struct Store {
 struct Applied {
     current: Current,
     cache: Cache,
-}
-
-impl Applied {
-    fn rows(&self) -> Cached<'_, CurrentRows<'_>> {
-        Cached { cache: &self.cache, rows: self.current.rows() }
-    }
 }
 
 /// State that can be read while a batch is being written.
@@ -94,19 +89,20 @@ struct Summary {
 impl Summary {
     fn update(&mut self, current: &Current) {
         self.applied = current.meta.last_log_id;
-        self.state_id_base = current.counters.state_id_base;
-        let former = std::mem::replace(&mut self.move_out, current.counters.move_out);
-        if self.settings.as_ref().map(Arc::as_ptr) != current.settings.as_ref().map(Arc::as_ptr)
+        self.state_id_base = current.version.counters.state_id_base;
+        let former = std::mem::replace(&mut self.move_out, current.version.counters.move_out);
+        if self.settings.as_ref().map(Arc::as_ptr)
+            != current.version.settings.as_ref().map(Arc::as_ptr)
             || former != self.move_out
         {
-            self.settings.clone_from(&current.settings);
+            self.settings.clone_from(&current.version.settings);
             self.observers = self.settings.as_deref().map(observers);
             self.frontend_settings = self.settings.clone().map(|all| match self.move_out {
                 MoveOutPhase::Preparing => Arc::new(Settings { inline_limit: 0, ..(*all).clone() }),
                 _ => all,
             });
         }
-        self.passive = Restrictions::passive(&current.counters, self.settings.as_deref());
+        self.passive = Restrictions::passive(&current.version.counters, self.settings.as_deref());
     }
 }
 
@@ -133,7 +129,7 @@ impl Store {
         let damage = Arc::<Damage>::default();
         let current = Current::load(Database::open(&root, &options)?, &damage)?;
         damage.attach(current.database.db());
-        mark_volume(&volume, &current.counters)?;
+        mark_volume(&volume, &current.version.counters)?;
         let cache = Cache::new(sizes.rows);
         let summary = RwLock::<Summary>::default();
         summary.write().update(&current);
@@ -145,18 +141,12 @@ impl Store {
             applied: RwLock::new(Applied { current, cache }),
             block_changes: Mutex::default(),
             damage,
+            misses: Misses::default(),
+            checks: Mutex::default(),
             reclaimer: Reclaimer::default(),
             stalled: OnceLock::new(),
             volume,
         })
-    }
-
-    /// Runs `query` on the current rows.
-    ///
-    /// It must be short, because it blocks the apply thread. It must not call `read` again: the
-    /// second read lock could wait for a writer that waits for the first.
-    pub fn read<T>(&self, query: impl FnOnce(&dyn Rows) -> T) -> T {
-        query(&self.applied.read().rows())
     }
 
     /// The replicated settings; `None` before the cluster is formed.
@@ -230,55 +220,16 @@ impl Store {
     ) -> io::Result<Vec<Outcome>> {
         let started = Instant::now();
         let applied = self.applied.read();
-        let rows = applied.rows();
-        let mut batch = Batch::new(&rows).map_err(io::Error::other)?;
-        batch.reserve(entries.len());
-        let mut outcomes: Vec<Outcome> = Vec::with_capacity(entries.len());
-        let (mut last, mut membership) = (None, None);
-        let mut events = Recorder::new(applied.current.events.tail());
-        for entry in entries {
-            let is_late = time_limit.is_some_and(|limit| started.elapsed() > limit);
-            if batch.is_full() || events.is_full() || is_late {
-                break;
-            }
-            // A survivor skips the indexes that the lost members may have used.
-            let before = last.or(applied.current.meta.last_log_id);
-            let mut is_gap = before.is_some_and(|id: LogId| id.index + 1 != entry.log_id.index);
-            outcomes.push(match &entry.payload {
-                EntryPayload::Blank => None,
-                EntryPayload::Membership(m) => {
-                    membership = Some(StoredMembership::new(Some(entry.log_id), m.clone()));
-                    None
-                }
-                EntryPayload::Normal(command) => {
-                    let at = |e: &dyn std::error::Error| {
-                        let message = format!("log entry {}: {e}", entry.log_id.index);
-                        io::Error::new(io::ErrorKind::InvalidData, message)
-                    };
-                    let (command, is_format_1) =
-                        command::decode_with_rules(&command.0).map_err(|e| at(&e))?;
-                    let needs_new_batch = command.op.is_bulk_load() && !outcomes.is_empty();
-                    if needs_new_batch || time_limit.is_some() && !batch.is_short(&command) {
-                        break;
-                    }
-                    let applied = if is_format_1 {
-                        batch.apply_format_1(&command)
-                    } else {
-                        batch.apply(&command)
-                    };
-                    let reply: CommandResult = applied.map_err(|e| at(&e))?;
-                    is_gap |= command.op.is_bulk_load() && reply.is_ok();
-                    Some(crate::reply::pack(reply))
-                }
-            });
-            events.record(&mut batch, entry.log_id.index, is_gap).map_err(io::Error::other)?;
-            last = Some(entry.log_id);
-            if outcomes.len().is_multiple_of(ENTRIES_PER_STEP) {
-                pause();
-            }
-        }
-        let Some(last) = last else { return Ok(outcomes) };
-        let mut changes = batch.finish().map_err(io::Error::other)?;
+        // With a time limit, this is an async worker.
+        let rows = self.locked_rows(&applied, time_limit.map_or(OnMiss::Load, |_| OnMiss::Fail));
+        let computed = batch::compute(&applied.current, &rows, entries, time_limit, pause);
+        let computed = if rows.rows.stored.needs_disk() { None } else { computed? };
+        let Some(batch::Computed { outcomes, mut changes, events, last, membership }) = computed
+        else {
+            return Ok(Vec::new());
+        };
+        self.note_wait(rows.rows.stored.waited(), outcomes.len());
+        drop(rows);
         let blocks = std::mem::take(&mut changes.blocks);
         drop(applied);
         if let Some(state) = &changes.state {
@@ -345,6 +296,7 @@ impl StateMachine for Store {
         let is_full = || self.applied.read().current.is_full();
         let applied = match pace {
             Pace::Blocking(pause) => {
+                let entries = self.read_entries_ahead(entries);
                 let writer = self.writer.lock();
                 if is_full() {
                     self.write_pending(&writer, pause)?;
@@ -422,7 +374,7 @@ impl StateMachine for Store {
         }
         let new =
             Current::load(Database::install(&self.root, dir, meta, &self.options)?, &self.damage)?;
-        mark_volume(&self.volume, &new.counters)?;
+        mark_volume(&self.volume, &new.version.counters)?;
         let writer = self.writer.lock();
         let mut applied = self.applied.write();
         let Applied { current, cache } = &mut *applied;

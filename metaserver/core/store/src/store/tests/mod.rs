@@ -1,6 +1,7 @@
 //! Compares the state machine with the in-memory model of the namespace.
 
 mod cached_reads;
+mod cold_reads;
 mod damage;
 mod events;
 mod loads;
@@ -15,14 +16,16 @@ use metafs_namespace::backup::is_backed_up;
 use metafs_namespace::command::{CreateOptions, IfExists, ImportChunk, RenameMode};
 use metafs_namespace::inode::ROOT;
 use metafs_namespace::{
-    CallId, Caller, Command, MemoryRows, Mutation, Op, Reply, Restriction, Rows, Settings, View,
-    keys,
+    Batch, CallId, Caller, Command, MemoryRows, Mutation, Op, Reply, Restriction, Rows, Settings,
+    View, keys,
 };
+use openraft::EntryPayload;
 use openraft::vote::RaftLeaderId;
 use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
+use crate::command::{self, CommandResult};
 use crate::reply_packs;
 
 fn open(dir: &Path) -> Store {

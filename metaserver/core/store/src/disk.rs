@@ -1,0 +1,161 @@
+//! Reads RocksDB from its memory first, and accounts for each wait for the disk.
+//!
+//! A file in the kernel's page cache counts as disk, because nothing tells the two apart in advance.
+
+use std::cell::Cell;
+use std::ops::Bound;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use metafs_namespace::RowsError;
+use rocksdb::{DB, ErrorKind, ReadOptions, ReadTier, Snapshot};
+use tokio::runtime::{Handle, RuntimeFlavor};
+
+use crate::damage::Damage;
+use crate::pending::Visitor;
+use crate::rows::{scan, scan_options, storage_error};
+
+/// The number of consecutive deleted or replaced rows at which a scan may give up.
+const MAX_SKIPPED: u64 = 256;
+
+/// The reads that RocksDB's memory could not answer.
+#[derive(Default)]
+pub(crate) struct Misses {
+    count: AtomicU64,
+    nanos: AtomicU64,
+}
+
+impl Misses {
+    /// Runs `read`, and returns its time too. An async worker first gives its other tasks to
+    /// another thread.
+    pub fn wait<T>(&self, read: impl FnOnce() -> T) -> (T, Duration) {
+        let timed = || {
+            self.count.fetch_add(1, Ordering::Relaxed);
+            let started = Instant::now();
+            let (result, time) = (read(), started.elapsed());
+            self.nanos.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
+            (result, time)
+        };
+        match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+            Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(timed),
+            _ => timed(),
+        }
+    }
+
+    pub fn count(&self) -> u64 {
+        self.count.load(Ordering::Relaxed)
+    }
+
+    pub fn time(&self) -> Duration {
+        Duration::from_nanos(self.nanos.load(Ordering::Relaxed))
+    }
+}
+
+/// What a reader does about rows that are not in memory.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OnMiss {
+    Fail,
+    Load,
+    /// Reads them, and leaves the caches as they are.
+    Bypass,
+}
+
+/// The rows in RocksDB, for one query or batch.
+pub(crate) struct StoredRows<'a> {
+    db: &'a DB,
+    /// Without one, the caller keeps the database from changing.
+    pub snapshot: Option<Snapshot<'a>>,
+    damage: &'a Damage,
+    misses: &'a Misses,
+    on_miss: OnMiss,
+    has_failed: Cell<bool>,
+    waited: Cell<Duration>,
+}
+
+/// Whether a read of the memory has ended because it needs a file.
+pub(crate) fn is_miss(error: &rocksdb::Error) -> bool {
+    error.kind() == ErrorKind::Incomplete && !has_skipped_too_many(error)
+}
+
+fn has_skipped_too_many(error: &rocksdb::Error) -> bool {
+    error.as_ref().contains("Too many internal keys skipped")
+}
+
+impl<'a> StoredRows<'a> {
+    pub fn new(db: &'a DB, damage: &'a Damage, misses: &'a Misses, on_miss: OnMiss) -> Self {
+        let (has_failed, waited) = Default::default();
+        Self { db, snapshot: None, damage, misses, on_miss, has_failed, waited }
+    }
+
+    /// Whether a read has failed because of [`OnMiss::Fail`]. Then no result counts.
+    pub fn needs_disk(&self) -> bool {
+        self.has_failed.get()
+    }
+
+    /// How long this reader has waited for the disk.
+    pub fn waited(&self) -> Duration {
+        self.waited.get()
+    }
+
+    fn options(&self, mut options: ReadOptions, tier: ReadTier) -> ReadOptions {
+        options.set_read_tier(tier);
+        options.fill_cache(self.on_miss != OnMiss::Bypass);
+        if let Some(snapshot) = &self.snapshot {
+            options.set_snapshot(snapshot);
+        }
+        options
+    }
+
+    fn by_tiers<T>(
+        &self,
+        mut read: impl FnMut(ReadTier) -> Result<T, rocksdb::Error>,
+    ) -> Result<T, RowsError> {
+        let mut result = read(ReadTier::BlockCache);
+        if result.as_ref().is_err_and(is_miss) {
+            if self.on_miss == OnMiss::Fail {
+                self.has_failed.set(true);
+            } else {
+                let time;
+                (result, time) = self.misses.wait(|| read(ReadTier::All));
+                self.waited.set(self.waited.get() + time);
+            }
+        }
+        result.inspect_err(|e| self.damage.check_read(self.db, e)).map_err(storage_error)
+    }
+
+    pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        self.by_tiers(|tier| {
+            let value = self.db.get_pinned_opt(key, &self.options(ReadOptions::default(), tier))?;
+            Ok(value.map(|value| Bytes::copy_from_slice(&value)))
+        })
+    }
+
+    /// See [`metafs_namespace::Rows::try_scan`]. Returns `false` if it has given up.
+    pub fn scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        may_give_up: bool,
+        visit: &mut Visitor<'_>,
+    ) -> Result<bool, RowsError> {
+        let mut last: Option<Vec<u8>> = None;
+        self.by_tiers(|tier| {
+            let mut options = self.options(scan_options(prefix), tier);
+            if may_give_up {
+                options.set_max_skippable_internal_keys(MAX_SKIPPED);
+            }
+            let visited = last.take();
+            let from = visited.as_deref().map_or(from, Bound::Excluded);
+            let result =
+                scan(self.db.raw_iterator_opt(options), prefix, from, &mut |key, value| {
+                    key.clone_into(last.get_or_insert_default());
+                    visit(key, value)
+                });
+            match result {
+                Err(error) if has_skipped_too_many(&error) => Ok(false),
+                other => other.map(|()| true),
+            }
+        })
+    }
+}
