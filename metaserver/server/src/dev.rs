@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 use metafs_admin_api::{Client, LearnerRequest, Phase, Role, Status};
-use metafs_config::{Config, Overrides};
+use metafs_config::{Config, Overrides, parse_memory};
 use metafs_consensus::KeyFile;
 use metafs_metactl::cluster_client::ClusterClient;
 use metafs_metactl::formation;
@@ -71,6 +71,9 @@ pub struct DevOptions {
     /// In a new cluster, back the blocks of DataNodes up to `objects` in the data directory.
     #[arg(long)]
     block_backup: bool,
+    /// Memory by which the server sizes its caches and RocksDB, such as 512Mi or 8Gi.
+    #[arg(long, env = "METAFS_MEMORY", value_parser = parse_memory)]
+    memory: Option<u64>,
 }
 
 /// Ports that are free.
@@ -125,6 +128,7 @@ pub fn run(options: DevOptions, commit: &'static str) -> anyhow::Result<ExitCode
     })?;
     let config = write_config(&dir, &ports)
         .with_context(|| format!("cannot use the data directory {}", dir.display()))?;
+    let config = Config { memory: options.memory, ..config };
     let (log_filter, _flush_guard) = logging::start(&config.log)?;
     let runtime = process::runtime(None)?;
     let intro = introduction(&dir, &ports, temporary_dir.is_some());
@@ -316,6 +320,7 @@ mod tests {
     fn options(webhdfs_port: u16) -> DevOptions {
         DevOptions {
             block_backup: false,
+            memory: None,
             data_dir: None,
             hdfs_port: 0,
             webhdfs_port,

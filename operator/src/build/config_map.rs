@@ -1,6 +1,8 @@
 //! The ConfigMap with server.yaml, the configuration of all servers.
 
 use k8s_openapi::api::core::v1::ConfigMap;
+use metafs_config::MEMORY_REQUEST_FILE;
+use metafs_crds::quantity;
 use serde::Serialize;
 
 use super::hash::hash;
@@ -22,6 +24,8 @@ pub const TABLESTORE_DIR: &str = "/etc/metafs/tablestore";
 pub const DATA_DIR: &str = "/var/lib/metafs";
 /// The file in the ConfigMap.
 pub const FILE: &str = "server.yaml";
+/// A smaller memory request does not make the caches smaller.
+const MIN_MEMORY_REQUEST: u64 = 512 << 20;
 
 /// The configuration file in the servers' format.
 #[derive(Serialize)]
@@ -91,12 +95,24 @@ pub fn build(cluster: &ValidatedCluster) -> Result<Config, Error> {
         .external
         .as_ref()
         .map(|_| (names::external::FILE.to_owned(), super::external::file(cluster)));
+    let memory =
+        memory_request(cluster).map(|bytes| (MEMORY_REQUEST_FILE.to_owned(), bytes.to_string()));
     let object = ConfigMap {
         metadata: metadata(cluster, names::config(&cluster.name)),
-        data: Some([(FILE.to_owned(), text)].into_iter().chain(addresses).collect()),
+        data: Some([(FILE.to_owned(), text)].into_iter().chain(addresses).chain(memory).collect()),
         ..ConfigMap::default()
     };
     Ok(Config { object, restart_hash })
+}
+
+/// The memory of a server that has no limit. It would otherwise size its caches by the whole node.
+fn memory_request(cluster: &ValidatedCluster) -> Option<u64> {
+    let resources = &cluster.resources;
+    if resources.limits.as_ref().is_some_and(|limits| limits.contains_key("memory")) {
+        return None;
+    }
+    let bytes = quantity::value(resources.requests.as_ref()?.get("memory")?).ok()?;
+    Some(bytes.max(MIN_MEMORY_REQUEST))
 }
 
 fn server_yaml(cluster: &ValidatedCluster, filter: &str) -> Result<String, Error> {
@@ -154,6 +170,24 @@ log:
   format: json
 ";
         assert_eq!(config.object.data.unwrap()[FILE], want);
+    }
+
+    #[test]
+    fn servers_without_a_memory_limit_are_told_their_request_without_a_restart() {
+        let before = build(&valid(MetadataClusterSpec::default())).unwrap().restart_hash;
+        for (resources, want) in [
+            (r#"{"requests": {"memory": "1.5Gi"}, "limits": {"cpu": "2"}}"#, Some(1536 << 20)),
+            (r#"{"requests": {"memory": "64Mi"}}"#, Some(MIN_MEMORY_REQUEST)),
+            (r#"{"requests": {"memory": "1Gi"}, "limits": {"memory": "2Gi"}}"#, None),
+            ("{}", None),
+        ] {
+            let mut cluster = valid(MetadataClusterSpec::default());
+            cluster.resources = serde_json::from_str(resources).unwrap();
+            let config = build(&cluster).unwrap();
+            let text = config.object.data.unwrap().remove(MEMORY_REQUEST_FILE);
+            assert_eq!(text.map(|text| metafs_config::parse_memory(&text).unwrap()), want);
+            assert_eq!(config.restart_hash, before);
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@
 //! the directory of the file. The operator writes this file into a ConfigMap.
 
 mod external;
+mod memory;
 mod security;
 mod worker;
 
@@ -18,6 +19,7 @@ use serde::Deserialize;
 use tracing_subscriber::EnvFilter;
 
 pub use external::ExternalConfig;
+pub use memory::{MEMORY_REQUEST_FILE, parse_memory};
 pub use security::sections::*;
 pub use worker::{WorkerConfig, WorkerOverrides};
 
@@ -253,6 +255,8 @@ pub struct Config {
     pub allow_key_in_clear: bool,
     pub security: SecurityConfig,
     pub external: Option<ExternalConfig>,
+    /// Bytes by which the server sizes its caches: `--memory`, or else [`MEMORY_REQUEST_FILE`].
+    pub memory: Option<u64>,
 }
 
 /// Why a configuration is invalid. The message explains what to change.
@@ -262,6 +266,8 @@ pub enum ConfigError {
     File(#[from] FileError),
     #[error("{0} is {1:?}: it must be true or false")]
     Variable(&'static str, String),
+    #[error("cannot use {0}: {1}")]
+    MemoryRequest(String, String),
 }
 
 /// Command line options that override the file.
@@ -277,7 +283,8 @@ impl Config {
     /// Reads and validates the file.
     pub fn load(path: &Path, overrides: Overrides) -> Result<Self, ConfigError> {
         let file = YamlFile::read("the configuration", path)?;
-        Self::parse(&file, overrides)?.with_variables(|name| std::env::var_os(name))
+        let config = Self { memory: memory::requested(path)?, ..Self::parse(&file, overrides)? };
+        config.with_variables(|name| std::env::var_os(name))
     }
 
     /// Applies the environment variables that override a switch of the file.
@@ -379,6 +386,7 @@ impl Config {
             security,
             external: external
                 .map(|own| ExternalConfig { addresses_file: resolve(own.addresses_file), ..own }),
+            memory: None,
         })
     }
 }

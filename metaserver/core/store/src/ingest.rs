@@ -12,7 +12,7 @@ use rocksdb::{
     DB, Error, IngestExternalFileOptions, SstFileWriter, WriteBatch, WriteBatchIterator,
 };
 
-use crate::options::{self, MAX_OPEN_FILES};
+use crate::options::{self, MIN_OPEN_FILES};
 
 /// Number of rows between two pauses.
 const ROWS_PER_STEP: usize = 512;
@@ -20,7 +20,7 @@ const ROWS_PER_STEP: usize = 512;
 /// Whether more files may be added. They are smaller than those of compactions, and reads are slow
 /// if not all files can stay open.
 pub(crate) fn has_room(db: &DB) -> bool {
-    db.live_files().is_ok_and(|files| files.len() < MAX_OPEN_FILES as usize / 2)
+    db.live_files().is_ok_and(|files| files.len() < MIN_OPEN_FILES as usize / 2)
 }
 
 /// The rows of a batch; `None`: deleted.

@@ -41,6 +41,6 @@ pub use options::{CacheSizes, database as database_options};
 pub use rows::SnapshotRows;
 pub use store::Store;
 
-/// Maximum number of files that the log and the store of a server keep open.
+/// Maximum number of files that the log and a store of the default sizes keep open.
 pub const OPEN_FILES: usize =
-    (metafs_consensus::log::MAX_OPEN_FILES + options::MAX_OPEN_FILES).unsigned_abs() as usize;
+    (metafs_consensus::log::MAX_OPEN_FILES + options::MIN_OPEN_FILES).unsigned_abs() as usize;

@@ -1,8 +1,7 @@
 //! RocksDB options of the state machine.
 //!
 //! There is no write-ahead log, because the Raft log serves as one. Inline contents of files are in
-//! blob files. With the default cache sizes, a server with millions of inodes needs less than 400
-//! MiB of memory.
+//! blob files.
 
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, DataBlockIndexType, Options,
@@ -20,24 +19,39 @@ pub(crate) const MIN_BLOB_SIZE: u64 = 4 << 10;
 const BY_TABLE: &str = "memtable_insert_with_hint_prefix_extractor=fixed:1;\
     sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=1}";
 
-const WRITE_BUFFER_SIZE: usize = 16 << 20;
 const MAX_WRITE_BUFFERS: i32 = 5;
 
-/// Maximum number of files that the state machine keeps open.
-pub const MAX_OPEN_FILES: i32 = 512;
+/// Number of files that the state machine may keep open on any machine.
+pub const MIN_OPEN_FILES: i32 = 512;
 
-/// Sizes of the read caches in bytes. The defaults hold about a million files.
+/// The memory in bytes, the threads and the files of a store. The defaults suit 512 MiB of memory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CacheSizes {
     /// RocksDB's block cache, which also holds indexes and filters.
     pub blocks: usize,
     /// Inodes, directory entries and listings (approximate).
     pub rows: u64,
+    /// Each of RocksDB's memtables. There are up to five while flushes are behind.
+    pub memtable: usize,
+    /// Flushes and compactions that run at a time.
+    pub background_jobs: i32,
+    /// Files that RocksDB keeps open.
+    pub open_files: i32,
+}
+
+impl CacheSizes {
+    pub const DEFAULT: Self = Self {
+        blocks: 64 << 20,
+        rows: 128 << 20,
+        memtable: 16 << 20,
+        background_jobs: 2,
+        open_files: MIN_OPEN_FILES,
+    };
 }
 
 impl Default for CacheSizes {
     fn default() -> Self {
-        Self { blocks: 64 << 20, rows: 128 << 20 }
+        Self::DEFAULT
     }
 }
 
@@ -66,7 +80,7 @@ pub fn database(caches: CacheSizes) -> Options {
     options.create_if_missing(true);
     options.set_block_based_table_factory(&table);
     options.set_compression_type(DBCompressionType::Lz4);
-    options.set_write_buffer_size(WRITE_BUFFER_SIZE);
+    options.set_write_buffer_size(caches.memtable);
     options.set_max_write_buffer_number(MAX_WRITE_BUFFERS);
     // Creating a file mostly looks up names that do not exist.
     options.set_memtable_whole_key_filtering(true);
@@ -74,8 +88,8 @@ pub fn database(caches: CacheSizes) -> Options {
     // Only one thread at a time writes.
     options.set_allow_concurrent_memtable_write(false);
     options.set_enable_write_thread_adaptive_yield(false);
-    options.set_max_background_jobs(2);
-    options.set_max_open_files(MAX_OPEN_FILES);
+    options.set_max_background_jobs(caches.background_jobs);
+    options.set_max_open_files(caches.open_files);
     // Each flush spans all tables, so a compaction of level 0 rewrites the whole next level.
     options.set_level_zero_file_num_compaction_trigger(8);
     // These are compressed sizes: a MiB has about 70,000 rows.
@@ -100,7 +114,7 @@ pub fn database(caches: CacheSizes) -> Options {
 
 /// Options for verifying a checkpoint. The state machine's cache would hide damage of the files.
 pub fn verification() -> Options {
-    let mut options = database(CacheSizes { blocks: 8 << 20, rows: 0 });
+    let mut options = database(CacheSizes { blocks: 8 << 20, rows: 0, ..CacheSizes::DEFAULT });
     options.set_max_open_files(20);
     options.set_max_file_opening_threads(1);
     options

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use metafs_admin_api::{Build, FormatRange};
-use metafs_config::{Config, Overrides};
+use metafs_config::{Config, Overrides, parse_memory};
 use metafs_server::dev::{self, DevOptions};
 use metafs_server::worker::{self, WorkerOptions};
 
@@ -39,6 +39,10 @@ struct Cli {
     /// Number of threads that answer requests. The default is one fewer than there are cores.
     #[arg(long, env = "METAFS_THREADS")]
     threads: Option<NonZeroUsize>,
+    /// Memory by which the server sizes its caches and RocksDB, such as 512Mi or 8Gi. The default
+    /// is the limit of its control group, or else an eighth of the machine's memory.
+    #[arg(long, env = "METAFS_MEMORY", value_parser = parse_memory)]
+    memory: Option<u64>,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -64,7 +68,9 @@ fn main() -> ExitCode {
     })
 }
 
-fn start(Cli { config, name, data_dir, threads, command }: Cli) -> anyhow::Result<ExitCode> {
+fn start(
+    Cli { config, name, data_dir, threads, memory, command }: Cli,
+) -> anyhow::Result<ExitCode> {
     match command {
         Some(Command::Dev(options)) => return dev::run(options, COMMIT),
         Some(Command::Worker(options)) => return worker::run(options),
@@ -72,6 +78,7 @@ fn start(Cli { config, name, data_dir, threads, command }: Cli) -> anyhow::Resul
         None => {}
     }
     let config = Config::load(&config.context("pass --config")?, Overrides { name, data_dir })?;
+    let config = Config { memory: memory.or(config.memory), ..config };
     metafs_server::security::prepare_process(&config)?;
     let (log_filter, _flush_guard) = metafs_server::telemetry::logging::start(&config.log)?;
     Ok(metafs_server::lifecycle::run::run(config, COMMIT, log_filter, threads)?)

@@ -15,7 +15,7 @@ use metafs_namespace::{Command, Op, View};
 use metafs_store::{CacheSizes, Store, command};
 
 /// The copy is open beside the server's own store, and only for a moment.
-const CACHES: CacheSizes = CacheSizes { blocks: 8 << 20, rows: 8 << 20 };
+const CACHES: CacheSizes = CacheSizes { blocks: 8 << 20, rows: 8 << 20, ..CacheSizes::DEFAULT };
 
 /// More block ids and generation stamps than a cluster uses in a millisecond, on average.
 const NUMBERS_PER_MS: u64 = 64;

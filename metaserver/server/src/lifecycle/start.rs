@@ -47,7 +47,7 @@ pub(super) async fn serve(
     retry_after: Option<Duration>,
     signal: watch::Receiver<bool>,
 ) -> Result<Option<Mode>, RunError> {
-    let resources = Resources::claim();
+    let resources = Resources::claim().with_memory_setting(config.memory);
     if let Some(warning) = resources.open_files_warning() {
         tracing::warn!("{warning}");
     }
@@ -106,6 +106,7 @@ pub(super) async fn serve(
         () = wait_for(stopping.clone()) => return Ok(restart_if_asked(&server, ports).await),
     };
     let caches = resources.for_caches();
+    tracing::info!(memory = resources.budget, sizes = ?caches, "sized the caches");
     let node = match start_node(&server, raft_listener, key.clone(), caches, stalled.clone()).await
     {
         Ok(node) => node,

@@ -2,6 +2,7 @@
 //! caches.
 
 use std::fs;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use metafs_admin_api::block_catalog::MAX_WORKERS;
@@ -32,16 +33,28 @@ const LDAP_FILES: u64 = 20;
 /// File descriptors for the keytab, the API server, and contents that are relayed to DataNodes.
 const AUTHENTICATION_FILES: u64 = 224;
 
-/// Upper limit of the number of client connections.
-const MAX_CONNECTIONS: u64 = 16_384;
+/// Upper limit of the number of client connections. A full server examines all to admit another.
+const MAX_CONNECTIONS: u64 = 131_072;
 
 /// Lower limit of the number of client connections.
 const MIN_CONNECTIONS: u64 = 32;
 
-/// An eighth of the memory is for large requests and responses, and another for connections. With a
-/// memory limit, the caches of RocksDB blocks and of rows get an eighth each too. The rest
-/// is for write buffers, the Raft log and everything else.
+/// An eighth of the memory is for large requests and responses, and another for connections.
 const MEMORY_PARTS: u64 = 8;
+
+/// Without a setting or a limit, the budget is an eighth of the machine, which others use too.
+const MACHINE_PARTS: u64 = 8;
+
+/// The budget that gives the default sizes. Only a setting or a limit makes it smaller.
+const DEFAULT_BUDGET: u64 = 512 << 20;
+
+/// Limits of a memtable. A larger one would not fill between the flushes that the Raft log asks
+/// for, and a last flush must fit into the reserve of the volume.
+const MIN_MEMTABLE: u64 = 1 << 20;
+const MAX_MEMTABLE: u64 = 32 << 20;
+
+const MAX_BACKGROUND_JOBS: u64 = 16;
+const MAX_STORE_FILES: u64 = 16_384;
 
 /// Limits of the memory for large requests and responses.
 const MIN_CLIENT_MEMORY: u64 = 32 << 20;
@@ -52,10 +65,11 @@ const MAX_CLIENT_MEMORY: u64 = 512 << 20;
 pub struct Resources {
     /// Number of file descriptors.
     pub open_files: u64,
-    /// Bytes of memory.
+    /// Bytes of memory of the control group, or else of the machine.
     pub memory: u64,
-    /// Whether a control group limits the memory. Otherwise the process shares it with others.
-    pub is_limited: bool,
+    /// The part of `memory` by which the caches and RocksDB are sized.
+    pub budget: u64,
+    pub cores: usize,
 }
 
 impl Resources {
@@ -69,7 +83,13 @@ impl Resources {
     /// Raises the limit of open files to its maximum, and measures the resources.
     pub fn claim() -> Self {
         let (memory, is_limited) = memory(Path::new("/"));
-        Self { open_files: raise_open_files(), memory, is_limited }
+        let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        Self { open_files: raise_open_files(), memory, budget: budget(memory, is_limited), cores }
+    }
+
+    /// Applies `--memory`. It does not change the limits of clients.
+    pub fn with_memory_setting(self, bytes: Option<u64>) -> Self {
+        Self { budget: bytes.unwrap_or(self.budget).min(self.memory), ..self }
     }
 
     /// Returns the further connections of the admin API, one for each separate worker. With few
@@ -80,9 +100,10 @@ impl Resources {
 
     /// Returns the resources for all clients together.
     pub fn for_clients(self) -> Capacity {
-        let Self { open_files, memory, is_limited: _ } = self;
-        let files = open_files.saturating_sub(RESERVED_FILES + self.for_workers() as u64);
-        let part = memory / MEMORY_PARTS;
+        let further = self.for_caches().open_files.abs_diff(CacheSizes::DEFAULT.open_files);
+        let reserved = RESERVED_FILES + u64::from(further) + self.for_workers() as u64;
+        let files = self.open_files.saturating_sub(reserved);
+        let part = self.memory / MEMORY_PARTS;
         let connections =
             files.min(part / UNRESERVED_MEMORY as u64).clamp(MIN_CONNECTIONS, MAX_CONNECTIONS);
         Capacity {
@@ -91,14 +112,23 @@ impl Resources {
         }
     }
 
-    /// Returns the sizes of the state machine's caches.
+    /// Returns the sizes of the state machine. Its caches get a quarter of a large budget. The rest
+    /// is for the locations of blocks, for clients and for everything else.
     pub fn for_caches(self) -> CacheSizes {
-        let minimum = CacheSizes::default();
-        if !self.is_limited {
-            return minimum;
+        let Self { open_files, memory: _, budget, cores } = self;
+        let default = CacheSizes::DEFAULT;
+        // The default sizes shrink in proportion below their budget.
+        let least = |bytes: u64| bytes * budget.min(DEFAULT_BUDGET) / DEFAULT_BUDGET;
+        let memtable = (budget / 256).max(least(default.memtable as u64));
+        let jobs = (budget >> 30).min(cores as u64 / 2).min(MAX_BACKGROUND_JOBS);
+        let files = (budget >> 20).min(open_files / 32).min(MAX_STORE_FILES);
+        CacheSizes {
+            blocks: size((budget / 16).max(least(default.blocks as u64))),
+            rows: (budget / 16 * 3).max(least(default.rows)),
+            memtable: size(memtable.clamp(MIN_MEMTABLE, MAX_MEMTABLE)),
+            background_jobs: default.background_jobs.max(jobs as i32),
+            open_files: default.open_files.max(files as i32),
         }
-        let part = self.memory / MEMORY_PARTS;
-        CacheSizes { blocks: size(part).max(minimum.blocks), rows: part.max(minimum.rows) }
     }
 
     /// Returns a warning if the limit of open files is too low.
@@ -112,6 +142,11 @@ impl Resources {
             )
         })
     }
+}
+
+/// Returns [`Resources::budget`] for a server without a setting.
+fn budget(memory: u64, is_limited: bool) -> u64 {
+    if is_limited { memory } else { (memory / MACHINE_PARTS).max(DEFAULT_BUDGET).min(memory) }
 }
 
 fn size(value: u64) -> usize {
@@ -184,9 +219,13 @@ mod tests {
 
     const GIB: u64 = 1 << 30;
 
+    fn with(memory: u64, is_limited: bool) -> Resources {
+        Resources { open_files: 1 << 20, memory, budget: budget(memory, is_limited), cores: 16 }
+    }
+
     #[test]
     fn a_limit_of_1024_files_allows_hundreds_of_clients() {
-        let few = Resources { open_files: 1024, memory: 8 * GIB, is_limited: false };
+        let few = Resources { open_files: 1024, ..with(8 * GIB, false) };
         let connections = few.for_clients().connections as u64;
         assert!(connections >= 280, "{connections}");
         assert!(connections + RESERVED_FILES <= 1024);
@@ -196,24 +235,55 @@ mod tests {
 
     #[test]
     fn clients_get_a_part_of_the_memory_within_limits() {
-        let of =
-            |memory| Resources { open_files: 1 << 20, memory, is_limited: false }.for_clients();
+        let of = |memory| with(memory, false).for_clients();
         assert_eq!(of(GIB / 8), Capacity { connections: 256, memory: 32 << 20 });
         assert_eq!(of(GIB), Capacity { connections: 2048, memory: 128 << 20 });
-        assert_eq!(of(64 * GIB), Capacity { connections: 16_384, memory: 512 << 20 });
+        assert_eq!(of(24 * GIB), Capacity { connections: 49_152, memory: 512 << 20 });
+        assert_eq!(of(512 * GIB), Capacity { connections: 131_072, memory: 512 << 20 });
     }
 
     #[test]
-    fn caches_grow_with_the_memory_limit() {
-        let with = |memory, is_limited| Resources { open_files: 1 << 20, memory, is_limited };
-        let minimum = CacheSizes::default();
-        assert_eq!(with(64 * GIB, false).for_caches(), minimum);
-        assert_eq!(with(GIB / 2, true).for_caches(), minimum);
-        let larger = CacheSizes { blocks: 512 << 20, rows: 512 << 20 };
-        assert_eq!(with(4 * GIB, true).for_caches(), larger);
+    fn a_limit_of_20000_files_allows_18000_clients_with_any_memory_setting() {
+        for setting in [None, Some(32 << 20), Some(24 * GIB)] {
+            let machine = Resources { open_files: 20_000, ..with(24 * GIB, false) };
+            let machine = machine.with_memory_setting(setting);
+            let connections = machine.for_clients().connections as u64;
+            assert!(connections >= 18_000 + LDAP_FILES + AUTHENTICATION_FILES, "{connections}");
+            let further = machine.for_caches().open_files - CacheSizes::DEFAULT.open_files;
+            assert!(connections + RESERVED_FILES + further as u64 <= 20_000, "{connections}");
+        }
+    }
+
+    #[test]
+    fn the_budget_is_the_setting_or_the_limit_or_an_eighth_of_the_machine() {
+        let of = |memory, is_limited, setting| {
+            with(memory, is_limited).with_memory_setting(setting).budget
+        };
+        assert_eq!(of(24 * GIB, false, Some(8 * GIB)), 8 * GIB);
+        assert_eq!(of(4 * GIB, true, Some(GIB)), GIB);
+        assert_eq!(of(4 * GIB, true, Some(8 * GIB)), 4 * GIB);
+        assert_eq!(of(4 * GIB, true, None), 4 * GIB);
+        assert_eq!(of(24 * GIB, false, None), 3 * GIB);
+        assert_eq!(of(2 * GIB, false, None), GIB / 2);
+    }
+
+    #[test]
+    fn caches_and_rocksdb_grow_with_the_budget() {
+        let default = CacheSizes::DEFAULT;
+        let tiny = CacheSizes { blocks: 4 << 20, rows: 8 << 20, memtable: 1 << 20, ..default };
+        assert_eq!(with(32 << 20, true).for_caches(), tiny);
+        assert_eq!(with(GIB / 2, true).for_caches(), default);
+        let large = CacheSizes {
+            blocks: 1 << 30,
+            rows: 3 * GIB,
+            memtable: 32 << 20,
+            background_jobs: 8,
+            open_files: 16_384,
+        };
+        assert_eq!(with(16 * GIB, true).for_caches(), large);
         for limit in [GIB, 4 * GIB, 64 * GIB] {
             let Capacity { connections, memory } = with(limit, true).for_clients();
-            let CacheSizes { blocks, rows } = with(limit, true).for_caches();
+            let CacheSizes { blocks, rows, .. } = with(limit, true).for_caches();
             let all = (connections * UNRESERVED_MEMORY + memory + blocks) as u64 + rows;
             assert!(all <= limit / 2, "{all} of {limit}");
         }
