@@ -1,10 +1,11 @@
-//! Members that need a snapshot, as the log does not reach back far enough.
+//! Members that were away. They need a snapshot only if the log does not reach back far enough.
 
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::ensure;
+use metafs_admin_api::CompactRequest;
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT};
 use metafs_e2e::load::{Load, RequestTemplate};
 use metafs_e2e::paths;
@@ -13,7 +14,7 @@ use metafs_e2e::wait::eventually;
 
 use crate::with_cluster;
 
-/// Number of files. Their log entries are more than the log keeps for a follower that is away.
+/// Number of files. Their log entries are more than the log keeps on a volume without room.
 const FILES: u64 = 160_000;
 
 async fn create_files(cluster: &Cluster) -> anyhow::Result<()> {
@@ -40,10 +41,32 @@ async fn create_files(cluster: &Cluster) -> anyhow::Result<()> {
 async fn wait_for_snapshot(server: &Server) -> anyhow::Result<()> {
     eventually("a received snapshot", TIMEOUT, async || {
         let received = server.metric("metafs_raft_snapshots_received_total").await?;
-        ensure!(received >= 1.0, "the log was long enough: this test needs more files");
+        ensure!(received >= 1.0, "the server has received no snapshot");
         Ok(Some(()))
     })
     .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_follower_that_restarts_under_load_needs_no_snapshot() {
+    with_cluster(Options::default(), Duration::from_secs(300), async |cluster| {
+        let follower = cluster.follower().await?;
+        cluster.server_mut(follower).kill().await?;
+        create_files(cluster).await?;
+        cluster.server_mut(follower).start()?;
+        cluster.server_mut(follower).wait_for_admin_api(TIMEOUT).await?;
+        cluster.wait_until_ready().await?;
+        let status = cluster.wait_until_converged().await?;
+        ensure!(status.namespace.files == FILES, "{:?}", status.namespace);
+        for server in cluster.servers() {
+            for name in ["metafs_raft_purged_index", "metafs_raft_snapshots_received_total"] {
+                let value = server.metric(name).await?;
+                ensure!(value == 0.0, "{name} of {} is {value}", server.name());
+            }
+        }
+        Ok(())
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -54,13 +77,13 @@ async fn a_follower_that_is_far_behind_and_a_new_member_get_a_snapshot() {
         let follower = cluster.follower().await?;
         cluster.server_mut(follower).kill().await?;
         create_files(cluster).await?;
-        // The log is purged in the background.
-        let leader = cluster.leader().await?;
-        eventually("the log to be purged", TIMEOUT, async || {
-            let purged = cluster.server(leader).metric("metafs_raft_purged_index").await?;
-            Ok((purged > 1000.0).then_some(()))
-        })
-        .await?;
+        for server in cluster.servers().iter().filter(|server| server.is_running()) {
+            eventually("the log to be purged", TIMEOUT, async || {
+                server.admin().compact(&CompactRequest { keep_entries: 100_000 }).await?;
+                Ok((server.metric("metafs_raft_purged_index").await? > 1000.0).then_some(()))
+            })
+            .await?;
+        }
 
         cluster.server_mut(follower).start()?;
         cluster.server_mut(follower).wait_for_admin_api(TIMEOUT).await?;

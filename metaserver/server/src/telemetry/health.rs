@@ -10,6 +10,7 @@ use axum::{Json, Router};
 use metafs_admin_api::SecurityProblem;
 use parking_lot::RwLock;
 use prometheus_client::registry::Registry;
+use tokio::sync::Semaphore;
 
 use crate::admin::readiness;
 use crate::state::ServerState;
@@ -56,8 +57,18 @@ async fn security(State(port): State<HealthPort>) -> Json<Vec<SecurityProblem>> 
     Json(port.server.security_problems().all())
 }
 
+/// Collectors ask RocksDB and the volume, which may wait for the disk. They run on another thread.
 async fn metrics(State(port): State<HealthPort>) -> Response {
-    expose(&port.registry.read())
+    // Scrapes that were given up must not use up the threads.
+    static SCRAPES: Semaphore = Semaphore::const_new(2);
+    let permit = SCRAPES.acquire().await;
+    let scrape = tokio::task::spawn_blocking(move || {
+        let _permit = permit;
+        expose(&port.registry.read())
+    });
+    scrape.await.unwrap_or_else(|error| {
+        (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response()
+    })
 }
 
 /// Returns the answer for Prometheus.

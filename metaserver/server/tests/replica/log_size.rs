@@ -64,6 +64,7 @@ async fn slow_follower_gets_a_snapshot_and_the_log_stays_small() {
     let limits = LogLimits {
         unflushed_entries: 1000,
         kept_entries: KEPT,
+        restart_bytes: 0,
         slow_follower_bytes: 8 << 20,
         ..LogLimits::default()
     };
@@ -108,7 +109,12 @@ async fn slow_follower_gets_a_snapshot_and_the_log_stays_small() {
 /// At the last flush, the follower still counts as connected.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn log_is_purged_after_the_last_flush_when_a_follower_stays_away() {
-    let limits = LogLimits { unflushed_entries: 100, kept_entries: 100, ..LogLimits::default() };
+    let limits = LogLimits {
+        unflushed_entries: 100,
+        kept_entries: 100,
+        restart_bytes: 0,
+        ..LogLimits::default()
+    };
     let mut cluster = Cluster::pristine_with(3, limits).await;
     let voters = cluster.members.iter().map(|m| (m.node().id(), m.peer.clone())).collect();
     cluster.members[0].node().initialise("test", voters).await.unwrap();

@@ -26,11 +26,15 @@ pub struct LogLimits {
     pub unflushed_entries: u64,
     /// Like `unflushed_entries`, in bytes.
     pub unflushed_bytes: u64,
-    /// Entries kept for followers that were not connected for a while. Followers that are further
-    /// behind need a snapshot.
+    /// Entries that are always kept for followers that are away, unless they fill the volume.
     pub kept_entries: u64,
     /// Like `kept_entries`, in bytes.
     pub kept_bytes: u64,
+    /// Maximum bytes of entries kept for a member that restarts, if the volume has room to spare.
+    ///
+    /// Up to this, the log is as large as `kept_bytes` or as a snapshot, whichever is larger. All
+    /// members keep it, because a rolling restart changes the leader.
+    pub restart_bytes: u64,
     /// Bytes of entries kept for a follower that is connected but slow, or that receives a
     /// snapshot.
     ///
@@ -45,6 +49,7 @@ impl Default for LogLimits {
             unflushed_bytes: 32 << 20,
             kept_entries: 100_000,
             kept_bytes: 256 << 20,
+            restart_bytes: 2 << 30,
             slow_follower_bytes: 2 << 30,
         }
     }
@@ -84,7 +89,10 @@ fn purge_target(log: LogState, limits: &LogLimits) -> Option<u64> {
     let keep = |entries: u64| log.last.saturating_sub(entries);
     let entries = |bytes: u64| bytes.min(log.available_bytes) / log.entry_bytes.max(1);
     let kept = limits.kept_entries.min(entries(limits.kept_bytes));
-    let mut target = keep(kept);
+    // Half of what is left beside two snapshots, for which a member may need the room.
+    let spare = log.available_bytes.saturating_sub(log.snapshot_bytes);
+    let for_restart = limits.kept_bytes.max(log.snapshot_bytes).min(limits.restart_bytes);
+    let mut target = keep(kept.max(entries(for_restart.min(spare))));
     if let Some(slowest) = log.slowest_follower {
         let bytes = limits.slow_follower_bytes.max(log.snapshot_bytes.saturating_mul(2));
         target = target.min(slowest.max(keep(entries(bytes))));
@@ -181,7 +189,8 @@ impl Maintenance {
                 last_clean = Instant::now();
             }
             // Also without a flush: a follower that the last purge has waited for may be gone now.
-            if let Some(target) = purge_target(self.log_state(), &self.limits) {
+            let state = self.log_state().await;
+            if let Some(target) = state.and_then(|state| purge_target(state, &self.limits)) {
                 tracing::debug!(target, "purging the log");
                 if let Err(error) = self.raft.trigger().purge_log(target).await {
                     return self.fatal.raft_has_stopped(error.to_string()).await;
@@ -192,13 +201,20 @@ impl Maintenance {
         }
     }
 
-    fn log_state(&self) -> LogState {
+    /// `None`: the runtime shuts down.
+    async fn log_state(&self) -> Option<LogState> {
+        // Both may wait for a lock that is held during disk I/O.
+        let (context, machine) = (self.context.clone(), self.machine.clone());
+        let measure = move || ((context.space)(), machine.state().checkpoint_bytes());
+        let (space, snapshot_bytes) = match tokio::task::spawn_blocking(measure).await {
+            Ok(measured) => measured,
+            Err(error) => std::panic::resume_unwind(error.try_into_panic().ok()?),
+        };
         let sending = self.context.transfers.sending();
         // Keep this borrow short: it blocks openraft.
         let metrics = self.raft.metrics().borrow_watched().clone();
-        let free =
-            (self.context.space)().map_or(0, |space| space.free.saturating_sub(space.reserve()));
-        LogState {
+        let free = space.map_or(0, |space| space.free.saturating_sub(space.reserve()));
+        Some(LogState {
             purged: self.log.purged().map_or(0, |id| id.index),
             last: self.log.last().map_or(0, |id| id.index),
             entry_bytes: self.log.entry_bytes(),
@@ -206,10 +222,10 @@ impl Maintenance {
             flushed: metrics.snapshot.map_or(0, |id| id.index),
             unreadable: self.log.unreadable(),
             slowest_follower: slowest_follower(&metrics, &sending, self.context.request_timeout),
-            snapshot_bytes: self.machine.state().checkpoint_bytes(),
+            snapshot_bytes,
             // Half of the available space. The rest is for the state machine and for snapshots.
             available_bytes: (self.log.disk_bytes() + free) / 2,
-        }
+        })
     }
 }
 
@@ -223,6 +239,7 @@ mod tests {
         unflushed_bytes: 0,
         kept_entries: 100_000,
         kept_bytes: 256 << 20,
+        restart_bytes: 0,
         slow_follower_bytes: 2 << 30,
     };
 
@@ -245,6 +262,28 @@ mod tests {
         assert_eq!(purge_target(large, &LIMITS), Some(10_000 - 256));
         assert_eq!(purge_target(LogState { flushed: 100, ..small }, &LIMITS), None);
         assert_eq!(purge_target(LogState { purged: 399_000, ..small }, &LIMITS), None);
+    }
+
+    /// The bytes that a long log keeps with the default limits, while no follower is slow.
+    fn kept_bytes(snapshot_bytes: u64, available_bytes: u64) -> u64 {
+        let (last, entry_bytes) = (100_000_000, 256);
+        let log = LogState { last, flushed: last, entry_bytes, ..SMALL_ENTRIES };
+        let log = LogState { snapshot_bytes, available_bytes, ..log };
+        (last - purge_target(log, &LogLimits::default()).unwrap()) * entry_bytes
+    }
+
+    #[test]
+    fn log_for_a_restart_grows_with_the_snapshot_within_limits() {
+        assert_eq!(kept_bytes(60 << 20, 100 << 30), 256 << 20);
+        assert_eq!(kept_bytes(1 << 30, 100 << 30), 1 << 30);
+        assert_eq!(kept_bytes(50 << 30, 100 << 30), 2 << 30);
+    }
+
+    #[test]
+    fn log_for_a_restart_gives_way_to_snapshots_and_to_a_full_volume() {
+        assert_eq!(kept_bytes(1 << 30, 1124 << 20), 100 << 20);
+        assert_eq!(kept_bytes(1 << 30, 1 << 30), 100_000 * 256);
+        assert_eq!(kept_bytes(1 << 30, 1 << 20), 1 << 20);
     }
 
     #[test]
@@ -292,6 +331,7 @@ mod tests {
             slowest_follower in prop::option::of(0u64..2_000_000),
             snapshot_bytes in any::<u64>(),
             available_bytes in any::<u64>(),
+            restart_bytes in 0u64..(4 << 30),
         ) {
             let last = purged + more;
             let flushed = flushed.min(last);
@@ -305,7 +345,7 @@ mod tests {
                 snapshot_bytes,
                 available_bytes,
             };
-            if let Some(target) = purge_target(log, &LIMITS) {
+            if let Some(target) = purge_target(log, &LogLimits { restart_bytes, ..LIMITS }) {
                 prop_assert!(target <= flushed && target <= last && target > purged);
             }
         }

@@ -9,5 +9,20 @@
 pub mod receive;
 pub mod send;
 
+use std::io;
+use std::path::Path;
+
+use tokio::runtime::{Handle, RuntimeFlavor};
+
 /// Size of the chunks in which files are sent.
 pub const CHUNK: usize = 256 << 10;
+
+/// Deletes the files of a snapshot in a `drop`. Another thread runs this worker's tasks meanwhile.
+fn delete(dir: &Path) -> io::Result<()> {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => {
+            tokio::task::block_in_place(|| std::fs::remove_dir_all(dir))
+        }
+        _ => std::fs::remove_dir_all(dir),
+    }
+}

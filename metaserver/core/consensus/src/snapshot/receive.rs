@@ -48,7 +48,7 @@ struct Directory(Option<PathBuf>);
 impl Drop for Directory {
     fn drop(&mut self) {
         if let Some(path) = self.0.take()
-            && let Err(error) = std::fs::remove_dir_all(&path)
+            && let Err(error) = super::delete(&path)
         {
             let path = path.display();
             tracing::warn!(%error, %path, "could not delete an incomplete snapshot");

@@ -110,7 +110,7 @@ struct Checkpoint {
 
 impl Drop for Checkpoint {
     fn drop(&mut self) {
-        if let Err(error) = fs::remove_dir_all(&self.path)
+        if let Err(error) = super::delete(&self.path)
             && error.kind() != io::ErrorKind::NotFound
         {
             tracing::warn!(%error, path = %self.path.display(), "could not delete a checkpoint");
