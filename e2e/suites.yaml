@@ -309,7 +309,7 @@ suites:
     about: heavy users and large snapshots cause no election, on a quiet machine
     tier: full
     needs: [programs]
-    run: cargo_test --test=latency -- "$@"
+    run: cargo_test --test=latency -- --include-ignored "$@"
 
   - name: kubernetes
     about: a Kubernetes of three nodes, and the images

@@ -326,6 +326,7 @@ spec:
           (list "BackupFailing" "warning" "10m" "not-synced" "The store of the backup is full, down or refuses requests")
           (list "BackupUnreadable" "warning" "30m" "not-verified" "The verification cannot read the backup")
           (list "SecurityProblem" "warning" "5m" "security-problem" "A server reports a problem with security")
+          (list "TooManyConnections" "warning" "10m" "connections" "A server is at its limit of connections")
           (list "SafeMode" "warning" "30m" "safe-mode" "Safe mode rejects all changes")
           (list "StoredBlocksUnreadable" "critical" "1m" "block-backup" "Blocks are only in a store that fails")
           (list "BlockTransferFailing" "warning" "10m" "block-backup" "The block backup cannot read or write replicas")

@@ -91,6 +91,8 @@ async fn with_1024_file_descriptors_a_server_answers_probes_and_hundreds_of_clie
             idle.extend(open_idle(server.address(port), 600).await?);
         }
         ensure_serving(cluster).await?;
+        let vitals = server.status().await?.vitals.context("the status has no vitals")?;
+        ensure!(vitals.reached_connection_limit.is_some(), "{vitals:?}");
         let open = server.metric("process_open_fds").await?;
         ensure!(open < 900.0, "{open} file descriptors are open");
         // Each client keeps its connection.

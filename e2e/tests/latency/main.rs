@@ -2,6 +2,7 @@
 //!
 //! `cargo test` runs test programs one after another. So those of `tests/it` do not run meanwhile.
 
+mod connections;
 mod flood;
 mod large_trees;
 mod limits;

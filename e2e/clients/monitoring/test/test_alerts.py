@@ -65,6 +65,7 @@ REASONS = {
     "RecoveryHeldUp": 10,
     "BackupFailing": 10,
     "BackupUnreadable": 30,
+    "TooManyConnections": 10,
     "SecurityProblem": 5,
     "SafeMode": 30,
     "DataNodeStale": 15,

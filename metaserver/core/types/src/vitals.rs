@@ -36,6 +36,9 @@ pub struct Vitals {
     pub awaits_import: bool,
     /// Size of the server's volume.
     pub volume_bytes: u64,
+    /// The limit of connections, if a new connection has met it in the last minute.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reached_connection_limit: Option<u64>,
     /// Time until the certificate or its CA expires; negative after that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_seconds_left: Option<i64>,

@@ -41,8 +41,10 @@ pub trait Handler: Send + Sync + 'static {
         shutdown: CancellationToken,
     ) -> impl Future<Output = ()> + Send;
 
-    /// Sends a rejected client an error, as far as its socket accepts it without waiting.
-    fn reject(&self, _stream: &TcpStream) {}
+    /// Returns the error for a client that is rejected because `limit` connections are open.
+    fn rejection(&self, _limit: usize) -> Vec<u8> {
+        Vec::new()
+    }
 }
 
 /// The connections, metrics and timeouts of a port.
@@ -118,7 +120,8 @@ pub async fn serve<H: Handler>(
         let (peer, local) = (canonical(peer), canonical(local));
         let Some(connection) = connections.admit(peer, local, &metrics.reclaimed) else {
             metrics.rejected.inc();
-            handler.reject(&stream);
+            // This does not wait. `try_write` would send nothing before the socket's first poll.
+            let _ = SockRef::from(&stream).send(&handler.rejection(connections.limit()));
             continue;
         };
         let client = connection.client().clone();

@@ -50,6 +50,13 @@ impl RpcError {
         FsError::new(ErrorKind::Retriable, message).into()
     }
 
+    /// Closes a connection beyond the limit. Hadoop's clients try the next server, and come back.
+    /// After a `RetriableException` they would stay with this server, which may be a standby.
+    pub(crate) fn too_many_connections(limit: usize) -> Self {
+        let message = format!("Too many connections: the server's limit is {limit}; try again");
+        Self::fatal(ErrorKind::Standby.java_class(), message, Code::FatalUnknown)
+    }
+
     /// A request that exceeds the size limit.
     pub(crate) fn too_long(length: usize, limit: usize) -> Self {
         Self::io(format!(

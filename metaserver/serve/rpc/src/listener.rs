@@ -58,8 +58,6 @@ struct RpcPort {
     audience: Audience,
 }
 
-/// A rejected connection is closed without a message, as by Hadoop's server. The client tries again
-/// at this or another server.
 impl Handler for RpcPort {
     async fn serve(
         self: Arc<Self>,
@@ -68,5 +66,9 @@ impl Handler for RpcPort {
         shutdown: CancellationToken,
     ) {
         connection::serve(stream, &connection, &self.server, self.audience, &shutdown).await;
+    }
+
+    fn rejection(&self, limit: usize) -> Vec<u8> {
+        connection::rejection(limit)
     }
 }

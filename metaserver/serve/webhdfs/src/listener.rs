@@ -145,9 +145,8 @@ impl Handler for WebPort {
         }
     }
 
-    fn reject(&self, stream: &TcpStream) {
-        let error = WebHdfsError::busy("Too many connections; try again");
-        let _ = stream.try_write(&last_response(&error));
+    fn rejection(&self, _limit: usize) -> Vec<u8> {
+        last_response(&WebHdfsError::busy("Too many connections; try again"))
     }
 }
 

@@ -22,6 +22,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         leads_on_request: server.node().is_some_and(|node| server.notice().leads_on_request(node)),
         has_suspect_files: matches!(suspect, Some(Ok(Some(true)))),
         volume_bytes: Space::of(&server.config().data_dir).unwrap_or_default().total,
+        reached_connection_limit: server.connections().reached_limit().map(|limit| limit as u64),
         certificate_seconds_left: server.certificates().and_then(Certificates::seconds_left),
         security_problems: server.security_problems().all(),
         storage: storage(server),

@@ -61,8 +61,7 @@ pub(super) async fn serve(
         // For the admin API of a server that gets no further. A later check reports a failure.
         certificates.reload();
     }
-    let server =
-        Arc::new(ServerState::new(config, commit, certificates, connections.load().clone()));
+    let server = Arc::new(ServerState::new(config, commit, certificates, connections.clone()));
     let stopping = signal_or_restart(signal, server.clone());
     let registry = metrics::of_server(&server, &log_filter, &connections);
     let replacing = Arc::new(tokio::sync::Mutex::new(()));

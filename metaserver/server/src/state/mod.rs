@@ -27,6 +27,7 @@ use metafs_datanodes::Datanodes;
 use metafs_load::Load;
 use metafs_namespace::features::RUNNING_TIME;
 use metafs_namespace::{Command, Op};
+use metafs_ports::Connections;
 use tokio_util::sync::CancellationToken;
 
 use self::certificates::Certificates;
@@ -70,7 +71,7 @@ pub struct ServerState {
     certificates: Option<Certificates>,
     security_problems: Problems,
     member_authentication: MemberAuthentication,
-    load: Arc<Load>,
+    connections: Arc<Connections>,
 }
 
 impl ServerState {
@@ -78,7 +79,7 @@ impl ServerState {
         config: Config,
         commit: &'static str,
         certificates: Option<Certificates>,
-        load: Arc<Load>,
+        connections: Arc<Connections>,
     ) -> Self {
         let tls = certificates.as_ref().map(|certificates| certificates.tls().clone());
         Self {
@@ -107,7 +108,7 @@ impl ServerState {
             certificates,
             security_problems: Problems::default(),
             member_authentication: MemberAuthentication::default(),
-            load,
+            connections,
         }
     }
 
@@ -139,7 +140,11 @@ impl ServerState {
     }
 
     pub(crate) fn load(&self) -> &Arc<Load> {
-        &self.load
+        self.connections.load()
+    }
+
+    pub(crate) fn connections(&self) -> &Connections {
+        &self.connections
     }
 
     pub fn verifier(&self) -> &Arc<Verifier> {

@@ -88,6 +88,7 @@ reasons! {
     Warning Draining "draining" "A drain rejects all changes until it is cancelled.",
     Warning MemberUnreachable "member-behind" "A member does not answer.",
     Warning ServerNotReady "not-ready" "A server is not ready.",
+    Warning TooManyConnections "connections" "A server is at its limit of connections.",
     Warning DataNodeDead "datanode-dead" "A DataNode is dead.",
     Warning DataNodeStale "datanode-dead" "A DataNode has sent no heartbeat for 30 seconds.",
     Warning DataNodeDiskFailed "datanode-dead" "A disk of a DataNode has failed.",

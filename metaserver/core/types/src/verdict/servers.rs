@@ -82,6 +82,10 @@ fn check_vitals(name: &str, vitals: &Vitals, found: &mut Found) {
         let text = format!("The certificate of {name}, or its CA, {end}.");
         found.add(Reason::CertificateExpiring, text);
     }
+    if let Some(limit) = vitals.reached_connection_limit {
+        let text = format!("{name} has reached its limit of {limit} connections.");
+        found.add(Reason::TooManyConnections, text);
+    }
     for problem in &vitals.security_problems {
         let reason = match problem.reason {
             SecurityReason::ClockSkew if error > MAX_CLOCK_ERROR_SECONDS => continue,

@@ -31,6 +31,9 @@ const REJECT_AGAIN_MS: u64 = 50;
 /// Minimum interval between two attempts to reclaim memory.
 const RECLAIM_INTERVAL_MS: u64 = 100;
 
+/// How long the health shows that a new connection has met the limit.
+const REPORT_LIMIT_MS: u64 = 60_000;
+
 /// What all clients together may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Capacity {
@@ -60,6 +63,8 @@ struct Table {
     next_id: u64,
     /// The address that was rejected last, and when.
     last_rejected: Option<(IpAddr, u64)>,
+    /// When a new connection last met the limit.
+    last_full_ms: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -114,6 +119,16 @@ impl Connections {
         &self.load
     }
 
+    pub(crate) fn limit(&self) -> usize {
+        self.capacity.connections
+    }
+
+    /// Returns the limit of connections, if a new connection has met it in the last minute.
+    pub fn reached_limit(&self) -> Option<usize> {
+        let at = self.table.lock().last_full_ms?;
+        (self.now_ms() < at + REPORT_LIMIT_MS).then_some(self.limit())
+    }
+
     /// Adds the metrics to `registry`.
     pub fn register(&self, registry: &mut Registry) {
         let registry = registry.sub_registry_with_prefix("metafs_clients");
@@ -165,6 +180,7 @@ impl Connections {
         let now = self.now_ms();
         let mut table = self.table.lock();
         if table.open.len() >= self.capacity.connections {
+            table.last_full_ms = Some(now);
             let address = peer.ip();
             let again = |(rejected, at)| rejected == address && now < at + REJECT_AGAIN_MS;
             if table.last_rejected.is_some_and(again) {
@@ -371,6 +387,17 @@ mod tests {
         assert!(!connections.is_full());
         drop(other);
         assert!(connections.table.lock().open.is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_beyond_the_limit_is_reported_for_a_minute() {
+        let connections = Connections::new(Capacity { connections: 1, memory: 0 });
+        let _first = admit(&connections, 1);
+        assert_eq!(connections.reached_limit(), None);
+        let _second = admit(&connections, 2);
+        assert_eq!(connections.reached_limit(), Some(1));
+        tokio::time::advance(Duration::from_millis(REPORT_LIMIT_MS)).await;
+        assert_eq!(connections.reached_limit(), None);
     }
 
     #[tokio::test]

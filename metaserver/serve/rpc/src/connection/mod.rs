@@ -38,8 +38,10 @@ use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
 use crate::data_transfer::reads;
+use crate::error::RpcError;
 use crate::peer::Audience;
 use crate::server::RpcServer;
+use crate::wire;
 use authentication::Attempt;
 use close_reason::CloseReason;
 use handshake::Opening;
@@ -59,6 +61,13 @@ async fn until_shutdown<F: Future>(shutdown: &CancellationToken, work: F) -> Opt
         output = work => Some(output),
         () = end => None,
     }
+}
+
+/// Returns the only response on a connection beyond the limit. It fails all calls of the client.
+pub(crate) fn rejection(limit: usize) -> Vec<u8> {
+    let (mut out, header) = (Vec::new(), wire::call_header(&[], wire::NO_CALL, -1));
+    headers::put_response(&mut out, header, Err(&RpcError::too_many_connections(limit)), 0);
+    out
 }
 
 /// Serves a connection until it closes.

@@ -90,6 +90,18 @@ fn an_attribute_requested_many_times_is_returned_once() {
 }
 
 #[test]
+fn a_connection_beyond_the_limit_gets_an_error_that_names_the_limit() {
+    let server = start_with_threads(Limits::default(), Capacity { connections: 0, memory: 0 }, 1);
+    let mut client = Client::connect(&server);
+    client.send(&wire::connection_header());
+    let response = client.receive().unwrap();
+    assert_eq!(response.header.status(), Status::Fatal);
+    let (class, message) = response.exception();
+    assert_eq!(class, "StandbyException");
+    assert_eq!(message, "Too many connections: the server's limit is 0; try again");
+}
+
+#[test]
 fn other_tasks_run_between_the_large_responses_of_one_connection() {
     let capacity = Capacity { connections: 10, memory: 64 << 20 };
     let server = start_with_threads(Limits::default(), capacity, 1);
