@@ -468,16 +468,16 @@ suites:
 # kubernetes  Whether it needs Kubernetes nodes.
 campaigns:
   - name: faults
-    options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
-    short: [--minutes 1]
+    options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
+    short: [--minutes 1, --minutes 1 --cold]
     run: need_root faults; soak_servers faults "$@"
   - name: power
-    options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
-    short: [--minutes 1]
+    options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
+    short: [--minutes 1, --minutes 1 --cold]
     run: need_root power; soak_servers power "$@"
   - name: sessions
-    options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
-    short: [--minutes 1]
+    options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
+    short: [--minutes 1, --minutes 1 --cold]
     run: need_root sessions; soak_servers sessions "$@"
   - name: upgrade
     options: '[--minutes N] [--seed S]'

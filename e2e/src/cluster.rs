@@ -244,6 +244,10 @@ impl Cluster {
         &mut self.servers
     }
 
+    pub fn servers_and_spares_mut(&mut self) -> impl Iterator<Item = &mut Server> {
+        self.servers.iter_mut().chain(&mut self.spares)
+    }
+
     /// Takes a server that has the cluster's key, but is not started. The caller manages it.
     pub fn take_spare(&mut self) -> Option<Server> {
         self.spares.pop()

@@ -22,16 +22,19 @@ struct Cli {
     /// Connections of the flooding user to each member, in faults and sessions. 0 means no flood.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u16).range(..=1000))]
     flood: u16,
+    /// Gives the servers tiny caches and a slow disk, in faults, power and sessions.
+    #[arg(long)]
+    cold: bool,
 }
 
 #[tokio::main(worker_threads = 2)]
 async fn main() -> ExitCode {
-    let Cli { campaign, minutes, seed, flood } = Cli::parse();
+    let Cli { campaign, minutes, seed, flood, cold } = Cli::parse();
     let seed = seed.unwrap_or_else(|| u64::from(rand::random::<u32>()));
     let length = Duration::from_secs_f64(minutes.clamp(0.1, 1e5) * 60.0);
     let flood = Intensity { connections: flood.into(), pause: None };
     // The campaign has already printed its error.
-    match soak::run(campaign, seed, length, flood).await {
+    match soak::run(campaign, seed, length, flood, cold).await {
         Ok(()) => ExitCode::SUCCESS,
         Err(_) => ExitCode::FAILURE,
     }

@@ -3,6 +3,7 @@
 //! `e2e/soak` runs a campaign for as long as you like. The tests run each for a minute, except
 //! `upgrade`, which needs the programs of the last release.
 
+mod cold;
 mod flooder;
 mod losses;
 mod members;
@@ -13,7 +14,7 @@ use std::io::Write as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::{Context as _, anyhow, ensure};
 use metafs_admin_api::NodeId;
 
 use self::flooder::Flooder;
@@ -21,6 +22,7 @@ pub use self::flooder::Intensity;
 use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::faults::{self, Fault, FaultStats};
 use crate::server::Server;
+use crate::slow_disk::SlowDisk;
 use crate::workload::{Endpoints, Recorder, Stats};
 use crate::{disk, netns};
 
@@ -105,17 +107,21 @@ fn print_line(line: std::fmt::Arguments<'_>) {
 
 /// Runs a campaign for about `length`. The same seed gives the same faults.
 ///
+/// `is_cold` gives the servers tiny caches and a slow disk.
+///
 /// If it fails, the logs of the cluster have been printed.
 pub async fn run(
     campaign: Campaign,
     seed: u64,
     length: Duration,
     flood: Intensity,
+    is_cold: bool,
 ) -> anyhow::Result<()> {
     let name = campaign.name();
     let minutes = length.as_secs_f64() / 60.0;
+    let cold = if is_cold { " --cold" } else { "" };
     print_line(format_args!(
-        "{name}: repeat with e2e/soak {name} --minutes {minutes} --seed {seed}"
+        "{name}: repeat with e2e/soak {name} --minutes {minutes} --seed {seed}{cold}"
     ));
     let start = Instant::now();
     let result = match campaign {
@@ -125,7 +131,7 @@ pub async fn run(
             // Half of the seeds run with an observer that answers reads.
             let observers = usize::from(seed % 2 == 1);
             let options = Options { observers, spares: 1, ..capabilities.options() };
-            run_rounds(options, &faults, seed, length, flood).await
+            run_rounds(options, &faults, seed, length, flood, is_cold).await
         }
         Campaign::Power => {
             let options = Options { simulated_disks: true, ..Options::default() };
@@ -135,12 +141,14 @@ pub async fn run(
                 seed,
                 length,
                 Intensity { connections: 0, ..flood },
+                is_cold,
             )
             .await
         }
         Campaign::Sessions => {
-            sessions::run(Capabilities::detect().await?, seed, length, flood).await
+            sessions::run(Capabilities::detect().await?, seed, length, flood, is_cold).await
         }
+        Campaign::Upgrade if is_cold => Err(anyhow!("this campaign has no option --cold")),
         Campaign::Upgrade => upgrade::run(seed, length).await,
     };
     let seconds = start.elapsed().as_secs();
@@ -169,7 +177,7 @@ pub async fn run_in_test(campaign: Campaign) {
     let variable = |name| std::env::var(name).ok().and_then(|value| value.parse::<u64>().ok());
     let seed = variable("METAFS_SOAK_SEED").unwrap_or_else(|| u64::from(rand::random::<u32>()));
     let length = Duration::from_secs(variable("METAFS_SOAK_SECONDS").unwrap_or(60));
-    if let Err(error) = run(campaign, seed, length, Intensity::GENTLE).await {
+    if let Err(error) = run(campaign, seed, length, Intensity::GENTLE, false).await {
         panic!("{error:#}");
     }
 }
@@ -200,14 +208,32 @@ async fn run_rounds(
     seed: u64,
     length: Duration,
     flood: Intensity,
+    is_cold: bool,
 ) -> anyhow::Result<String> {
-    let mut cluster = Cluster::formed(options).await?;
-    let mut flooder = Flooder::new(&cluster, flood).await?;
-    let result = run_rounds_on(&mut cluster, &mut flooder, faults, seed, length).await;
-    if result.is_err() {
-        cluster.show_logs();
+    on_new_cluster(options, is_cold, async |cluster| {
+        let mut flooder = Flooder::new(cluster, flood).await?;
+        let totals = run_rounds_on(cluster, &mut flooder, faults, seed, length).await?;
+        Ok(totals.to_string() + &flooder.summary())
+    })
+    .await
+}
+
+/// Runs a campaign, which returns its summary. Prints the logs if it fails.
+async fn on_new_cluster(
+    options: Options,
+    is_cold: bool,
+    campaign: impl AsyncFnOnce(&mut Cluster) -> anyhow::Result<String>,
+) -> anyhow::Result<String> {
+    if is_cold {
+        let disk = SlowDisk::new().await?;
+        let mut cluster = cold::form(options, &disk).await?;
+        let result = Box::pin(cold::run(&mut cluster, &disk, campaign)).await;
+        result.inspect_err(|_| cluster.show_logs())
+    } else {
+        let mut cluster = Cluster::formed(options).await?;
+        let result = Box::pin(campaign(&mut cluster)).await;
+        result.inspect_err(|_| cluster.show_logs())
     }
-    result.map(|totals| totals.to_string() + &flooder.summary())
 }
 
 async fn run_rounds_on(

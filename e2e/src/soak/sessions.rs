@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 
 use super::flooder::{Flooder, Intensity};
-use super::{Capabilities, ROUND, print_line};
+use super::{Capabilities, ROUND, on_new_cluster, print_line};
 use crate::cluster::{Cluster, Options, TIMEOUT};
 use crate::faults::{self, FaultStats};
 use crate::sessions::Sessions;
@@ -22,14 +22,13 @@ pub(super) async fn run(
     seed: u64,
     length: Duration,
     flood: Intensity,
+    is_cold: bool,
 ) -> anyhow::Result<String> {
     let options = Options { observers: 1, ..capabilities.options() };
-    let mut cluster = Cluster::formed(options).await?;
-    let result = run_on(&mut cluster, capabilities, seed, length, flood).await;
-    if result.is_err() {
-        cluster.show_logs();
-    }
-    result
+    on_new_cluster(options, is_cold, async |cluster| {
+        run_on(cluster, capabilities, seed, length, flood).await
+    })
+    .await
 }
 
 async fn run_on(

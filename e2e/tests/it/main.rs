@@ -10,6 +10,7 @@ mod backup_move;
 mod bad_input;
 mod block_ids;
 mod clocks;
+mod cold_reads;
 mod crash;
 mod damage;
 mod dev;
