@@ -3,7 +3,7 @@
 use std::ops::{Bound, ControlFlow};
 
 use crate::acl::row::StoredAcl;
-use crate::blocks::{BlockOwner, Blocks, StoredBlock};
+use crate::blocks::{BlockOwner, Blocks, FileBlock, StoredBlock};
 use crate::error::RowsError;
 use crate::inode::Body;
 use crate::keys::{self, table};
@@ -23,24 +23,59 @@ impl<R: Rows + ?Sized> View<'_, R> {
         from: BlockOwner,
         limit: usize,
     ) -> Result<(Vec<StoredBlock>, Option<BlockOwner>), RowsError> {
-        let (mut blocks, mut indexes, mut next) =
-            (Vec::with_capacity(limit), Vec::with_capacity(limit), None);
-        self.scan_while(&[table::BLOCK], &keys::block(from.file, from.index), |key, value| {
-            let place = place(key).ok_or_else(|| keys::corrupt(key, "invalid key".into()))?;
-            if blocks.len() == limit {
-                next = Some(place);
-                return Ok(false);
-            }
-            let block = keys::decode(key, value)?;
+        self.scan_blocks_through(from, u64::MAX, limit)
+    }
+
+    /// Like [`Self::scan_blocks`], but it ends after the file with the id `last`.
+    ///
+    /// # Errors
+    /// If rows cannot be read, or contradict each other.
+    pub fn scan_blocks_through(
+        &self,
+        from: BlockOwner,
+        last: u64,
+        limit: usize,
+    ) -> Result<(Vec<StoredBlock>, Option<BlockOwner>), RowsError> {
+        let (mut blocks, mut indexes) = (Vec::with_capacity(limit), Vec::with_capacity(limit));
+        let next = self.visit_blocks(from, last, limit, |place, block| {
             blocks.push(StoredBlock { file: place.file, replication: 0, block, is_recent: false });
             indexes.push(place.index);
-            Ok(true)
         })?;
         let mut done = 0;
         while done < blocks.len() {
             done += self.join_inodes(&mut blocks[done..], &indexes[done..])?;
         }
         Ok((blocks, next))
+    }
+
+    /// Like [`Self::scan_blocks_through`], but it reads no inodes.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn visit_blocks(
+        &self,
+        from: BlockOwner,
+        last: u64,
+        limit: usize,
+        mut visit: impl FnMut(BlockOwner, FileBlock),
+    ) -> Result<Option<BlockOwner>, RowsError> {
+        let (mut count, mut next) = (0, None);
+        self.scan_while(&[table::BLOCK], &keys::block(from.file, from.index), |key, value| {
+            let place = place(key).ok_or_else(|| keys::corrupt(key, "invalid key".into()))?;
+            if count == limit || place.file > last {
+                next = (place.file <= last).then_some(place);
+                return Ok(false);
+            }
+            visit(place, keys::decode(key, value)?);
+            count += 1;
+            Ok(true)
+        })?;
+        Ok(next)
+    }
+
+    /// The id that the next inode gets.
+    pub fn next_inode(&self) -> u64 {
+        self.state.next_inode
     }
 
     /// Completes the first blocks from their inodes, with one seek. Returns their number.

@@ -1,5 +1,6 @@
 //! Decides when the store is searched for garbage, and when that is deleted.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
@@ -8,9 +9,11 @@ use metafs_block_store::garbage::{Collector, Counts, Namespace};
 use metafs_namespace::Action;
 use metafs_namespace::block_backup::Piece;
 use parking_lot::MutexGuard;
+use tokio::sync::OnceCell;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::marked_objects::MarkedObjects;
 use super::{ledger, sweep};
 use crate::leader::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
 use crate::state::block_backup::GarbageReport;
@@ -120,7 +123,8 @@ impl Schedule {
         let is_released = self.collector.counts().is_pinned && oldest_pin != self.oldest_pin;
         if self.must_search || is_reached || is_released || last.is_none() {
             self.oldest_pin = oldest_pin;
-            let owner = Owner { member, blocks, pins: upload.pins };
+            let marked = self.must_search.then(OnceCell::new);
+            let owner = Owner { member, blocks, pins: upload.pins, marked };
             let before = ledger::count_uploads(member);
             let result = self.collector.pass(&shelves, &owner, horizon, self.must_search).await;
             let waiting = waiting_bytes(member);
@@ -181,6 +185,12 @@ struct Owner<'a> {
     member: &'a Member,
     blocks: &'a BlockObjects,
     pins: Vec<ObjectPin>,
+    /// A search scans the marks once, when the store has listed the first objects.
+    marked: Option<OnceCell<Arc<MarkedObjects>>>,
+}
+
+fn scan_marks(member: &Member) -> BoxFuture<'_, Result<Arc<MarkedObjects>, StoreError>> {
+    Box::pin(async move { sweep::scan(member, MarkedObjects::add).await.map(Arc::new) })
 }
 
 impl Namespace for Owner<'_> {
@@ -191,9 +201,13 @@ impl Namespace for Owner<'_> {
     fn unneeded(
         &self,
         era: u64,
-        objects: Vec<Piece>,
+        mut objects: Vec<Piece>,
     ) -> BoxFuture<'_, Result<(Vec<Piece>, u64), StoreError>> {
         Box::pin(async move {
+            let marked = match &self.marked {
+                Some(cell) => Arc::clone(cell.get_or_try_init(|| scan_marks(self.member)).await?),
+                None => Arc::<MarkedObjects>::default(),
+            };
             let is_same = |now: BlockObjects| {
                 now.horizon.lineage == self.blocks.horizon.lineage && now.eras.contains(&era)
             };
@@ -202,6 +216,10 @@ impl Namespace for Owner<'_> {
                 return Err(StoreErrorKind::Server.error("the search for garbage was interrupted"));
             }
             let unneeded = sweep::read(self.member, move |view, index| {
+                // The scan only keeps objects. Each other one is looked up in the current rows.
+                if let Some(position) = view.eras()?.all.iter().position(|own| own.name == era) {
+                    objects.retain(|object| !marked.contains(position as u32, object));
+                }
                 Ok((view.unneeded_objects(era, objects)?, index))
             });
             unneeded.await

@@ -10,6 +10,7 @@ mod drain_waits;
 mod garbage;
 mod homes;
 mod ledger;
+mod marked_objects;
 mod sweep;
 mod tiers;
 mod verification;

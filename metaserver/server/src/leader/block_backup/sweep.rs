@@ -8,10 +8,11 @@ use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_block_store::Shelf;
 use metafs_datanodes::BlockSet;
 use metafs_namespace::block_backup::{Eras, Piece};
-use metafs_namespace::blocks::BlockOwner;
+use metafs_namespace::blocks::{BlockOwner, FileBlock};
 use metafs_namespace::{Rows, RowsError, View};
 use parking_lot::Mutex;
 
+use super::marked_objects::MarkedObjects;
 use crate::leader::runner::Member;
 
 /// Blocks that are read from one snapshot.
@@ -27,12 +28,15 @@ pub(super) async fn find_doubtful(
     eras: &Eras,
     sample: usize,
 ) -> Result<BlockSet, StoreError> {
-    let (marked, mut doubtful) = read_marks(member, sample).await?;
-    for (era, unseen) in marked {
+    let Marks { by_era, objects, drawn, .. } =
+        scan(member, move |marks: &mut Marks, block| marks.add(block, sample)).await?;
+    let mut doubtful = BlockSet::default();
+    doubtful.extend(drawn.into_iter().map(|(_, id)| id));
+    for (era, unseen) in by_era {
         let unseen = Mutex::new(unseen);
         for shelf in member.server.block_backup().buckets.shelves(&eras.at_home(), era)? {
             if !unseen.lock().is_empty()
-                && let Err(error) = tick_off(member, &shelf, &unseen).await
+                && let Err(error) = tick_off(member, &shelf, era, &objects, &unseen).await
                 // Another era may be at its second place. If not, the checks report the error.
                 && eras.is_own(era)
             {
@@ -46,9 +50,12 @@ pub(super) async fn find_doubtful(
 
 /// Returns the number of blocks with a good mark, and the last of their ids.
 pub(super) async fn count_marks(member: &Member) -> Result<(u64, u64), StoreError> {
-    let (marked, _) = read_marks(member, 0).await?;
-    let last = marked.values().filter_map(BlockSet::last).max();
-    Ok((marked.values().map(BlockSet::len).sum(), last.unwrap_or(0)))
+    let ids = scan(member, |ids: &mut BlockSet, block| {
+        if block.mark.is_some_and(|mark| !mark.is_damaged) {
+            ids.insert(block.block.id);
+        }
+    });
+    ids.await.map(|ids| (ids.len(), ids.last().unwrap_or(0)))
 }
 
 /// Returns those of these blocks that exist, and have a mark without known damage.
@@ -67,50 +74,74 @@ pub(super) async fn with_good_marks(
     marked.await
 }
 
-/// Returns the marked blocks by their eras, and a sample of them.
-async fn read_marks(
-    member: &Member,
-    sample: usize,
-) -> Result<(BTreeMap<u32, BlockSet>, BlockSet), StoreError> {
-    let mut marked = BTreeMap::<u32, BlockSet>::new();
-    let (lots, mut drawn) = (RandomState::new(), BinaryHeap::new());
-    let mut next = Some(BlockOwner { file: 0, index: 0 });
-    while let Some(from) = next {
-        let blocks;
-        (blocks, next) = read(member, move |view, _| view.scan_blocks(from, STEP)).await?;
-        for stored in blocks {
-            let id = stored.block.block.id;
-            let Some(mark) = stored.block.mark.filter(|mark| !mark.is_damaged) else { continue };
-            marked.entry(mark.era).or_default().insert(id);
-            drawn.push((lots.hash_one(id), id));
-            if drawn.len() > sample {
-                drawn.pop();
-            }
+/// The blocks whose marks have no known damage.
+#[derive(Default)]
+struct Marks {
+    by_era: BTreeMap<u32, BlockSet>,
+    objects: MarkedObjects,
+    lots: RandomState,
+    /// The lowest lots, with their blocks.
+    drawn: BinaryHeap<(u64, u64)>,
+}
+
+impl Marks {
+    fn add(&mut self, block: &FileBlock, sample: usize) {
+        let Some(mark) = block.mark.filter(|mark| !mark.is_damaged) else { return };
+        let id = block.block.id;
+        self.by_era.entry(mark.era).or_default().insert(id);
+        self.objects.add(block);
+        self.drawn.push((self.lots.hash_one(id), id));
+        if self.drawn.len() > sample {
+            self.drawn.pop();
         }
     }
-    let mut sample = BlockSet::default();
-    sample.extend(drawn.into_iter().map(|(_, id)| id));
-    Ok((marked, sample))
+}
+
+/// Reads all blocks in order, and adds each one to the result.
+pub(super) async fn scan<T, F>(member: &Member, add: F) -> Result<T, StoreError>
+where
+    T: Default + Send + 'static,
+    F: Fn(&mut T, &FileBlock) + Copy + Send + 'static,
+{
+    let (mut result, mut next) = (T::default(), Some(BlockOwner { file: 0, index: 0 }));
+    while let Some(from) = next {
+        let step = read(member, move |view, _| {
+            let next = view.visit_blocks(from, u64::MAX, STEP, |_, row| add(&mut result, &row))?;
+            Ok((result, next))
+        });
+        (result, next) = step.await?;
+    }
+    Ok(result)
 }
 
 /// Removes the blocks from `unseen` whose objects the store lists.
 async fn tick_off(
     member: &Member,
     shelf: &Shelf,
+    era: u32,
+    objects: &MarkedObjects,
     unseen: &Mutex<BlockSet>,
 ) -> Result<(), StoreError> {
     let list = |directory: String| async move {
         let (mut after, mut listed) = (None, Vec::<Piece>::new());
         loop {
             let (mut page, next) = shelf.list_readable(&directory, after).await?;
+            for piece in &page {
+                if objects.contains(era, piece) {
+                    unseen.lock().remove(piece.block);
+                }
+            }
+            // What remains has several pieces, or a mark that has changed since the scan.
             page.retain(|piece| unseen.lock().contains(piece.block));
             // The pieces of the last block of a page may continue on the next one.
             let last = listed.last().map(|piece| piece.block);
             listed.retain(|piece| Some(piece.block) == last);
             listed.extend(page);
-            let pieces = listed.clone();
-            let seen = read(member, move |view, _| with_mark(view, &pieces)).await?;
-            unseen.lock().remove_all(&seen);
+            if !listed.is_empty() {
+                let pieces = listed.clone();
+                let seen = read(member, move |view, _| with_mark(view, &pieces)).await?;
+                unseen.lock().remove_all(&seen);
+            }
             if next.is_none() {
                 return Ok(());
             }

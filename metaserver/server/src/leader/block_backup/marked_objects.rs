@@ -1,0 +1,78 @@
+//! Recognizes the objects that marks name, with four bytes for each block. Pure.
+//!
+//! A store lists objects in another order than the namespace has blocks. With these hashes from one
+//! scan, only the objects that are not recognized need a lookup.
+//!
+//! Another object of the same block passes for the marked one once in 16 million times, and each
+//! scan has another key. So a match may keep an object, but must never delete one.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher as _, RandomState};
+
+use metafs_namespace::block_backup::Piece;
+use metafs_namespace::blocks::FileBlock;
+
+#[derive(Default)]
+pub(super) struct MarkedObjects {
+    key: RandomState,
+    /// By block id without its last byte: 24 bits of a hash, and that byte.
+    groups: BTreeMap<u64, Vec<u32>>,
+}
+
+impl MarkedObjects {
+    /// Adds the object of a block whose mark names only one, which is its own.
+    pub fn add(&mut self, block: &FileBlock) {
+        if let Some(list) = block.pieces()
+            && let [piece] = list.pieces[..]
+            && piece.block == block.block.id
+        {
+            let entry = self.entry(list.era, &piece);
+            let group = self.groups.entry(piece.block >> 8).or_default();
+            if group.len() == group.capacity() {
+                group.reserve_exact(group.len().clamp(2, 32));
+            }
+            group.push(entry);
+        }
+    }
+
+    /// Whether a block's mark consisted of this object of the era at this position.
+    pub fn contains(&self, era: u32, piece: &Piece) -> bool {
+        let group = self.groups.get(&(piece.block >> 8));
+        group.is_some_and(|group| group.contains(&self.entry(era, piece)))
+    }
+
+    fn entry(&self, era: u32, piece: &Piece) -> u32 {
+        let hash = self.key.hash_one((era, piece.block, piece.line, piece.start, piece.end));
+        ((hash << 8) | (piece.block & 0xff)) as u32
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metafs_namespace::block_backup::PieceList;
+    use metafs_namespace::blocks::Block;
+
+    use super::*;
+
+    #[test]
+    fn only_an_object_that_is_the_whole_mark_of_its_own_block_is_recognized() {
+        let block = |id| Block { id, generation_stamp: 1001, length: 10 };
+        let whole = |id| Piece::whole(block(id));
+        let (head, tail) = (Piece { end: 5, ..whole(2) }, Piece { start: 5, ..whole(2) });
+        let mut objects = MarkedObjects::default();
+        for (id, list) in [
+            (1, PieceList::of(0, whole(1))),
+            (2, PieceList::of(0, head).with(tail)),
+            (3, PieceList::of(0, whole(4))),
+        ] {
+            let mut row = FileBlock::committed(block(id));
+            row.set_pieces(Some(list));
+            objects.add(&row);
+        }
+        assert!(objects.contains(0, &whole(1)) && !objects.contains(1, &whole(1)));
+        for other in [Piece { line: 1002, ..whole(1) }, head, tail, whole(3), whole(4), whole(257)]
+        {
+            assert!(!objects.contains(0, &other), "{other:?}");
+        }
+    }
+}
