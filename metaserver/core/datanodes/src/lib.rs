@@ -15,6 +15,7 @@
 //! - `locality`: how far a client is from a DataNode. Pure.
 //! - [`report`]: decodes the block lists of full reports. Pure.
 
+mod block_scan;
 mod block_set;
 mod commands;
 pub mod complete;
@@ -41,6 +42,7 @@ use std::net::IpAddr;
 
 use metafs_namespace::blocks::Block;
 
+pub use block_scan::BlockScan;
 pub use block_set::BlockSet;
 pub use datanode::STALE_AFTER;
 pub use job_board::{BackupFacts, BackupReport, Lane};

@@ -7,6 +7,7 @@ use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::{Redundancy, RestoredBlocks};
+use parking_lot::Mutex;
 
 use crate::block_set::BlockSet;
 use crate::job_board::JobBoard;
@@ -28,6 +29,11 @@ pub(crate) struct Leadership {
     pub bulk_changed: BlockSet,
     /// Likewise for replicas that a sweep has removed.
     pub lost: BlockSet,
+    /// Set while the first census waits for reports. These then need not name the blocks up to this
+    /// id in `bulk_changed`, because one search finds them later at a lower cost.
+    pub defers_through: Option<u64>,
+    /// The UUIDs of the DataNodes that need that search.
+    pub deferred: Mutex<BTreeSet<String>>,
     /// By block id. The first participant that sends a heartbeat gets the command.
     pub recoveries: BTreeMap<u64, RecoveryCommand>,
     /// The missing ones among the last two blocks of open files. Valid only with a status.

@@ -1,5 +1,7 @@
 //! The state of [`Datanodes`](crate::Datanodes). Callers hold a lock, so no method takes long.
 
+mod shared_reports;
+
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::time::Instant;
 

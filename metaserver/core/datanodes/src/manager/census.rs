@@ -4,17 +4,22 @@
 
 use std::sync::Arc;
 
-use metafs_namespace::blocks::{BlockOwner, StoredBlock};
+use metafs_namespace::blocks::StoredBlock;
 use metafs_namespace::{Rows, RowsError, View};
 
 use super::round::Round;
+use crate::block_scan::BlockScan;
 use crate::block_set::BlockSet;
+use crate::lock::CORES;
 use crate::rules;
 use crate::state::State;
 use crate::storage_numbers::ByStorage;
 
-/// Limit of blocks that a step reads.
+/// Limit of blocks that a thread reads in a step.
 const STEP: usize = 16_384;
+
+/// Limit of threads, because urgent blocks wait until all blocks of a step are checked.
+const MAX_THREADS: usize = 32;
 
 /// A census reads so many blocks in the time of one lookup.
 const BLOCKS_PER_LOOKUP: u64 = 16;
@@ -27,8 +32,9 @@ pub(super) struct Census {
     unseen: BlockSet,
     /// A census must start, however few blocks wait.
     pub is_due: bool,
-    /// Where the running census continues.
-    next: Option<BlockOwner>,
+    /// `waiting` lacks reported blocks, until a search has found them.
+    pub awaits_search: bool,
+    scan: BlockScan,
 }
 
 /// Whether a census is the faster way to check these blocks.
@@ -38,12 +44,12 @@ pub(super) fn pays_for(blocks: &BlockSet, round: &Round) -> bool {
 
 impl Census {
     pub fn is_done(&self) -> bool {
-        !self.is_due && self.next.is_none() && self.waiting.is_empty()
+        !self.is_due && !self.scan.is_running() && self.waiting.is_empty()
     }
 
     /// Whether a census of several steps waits for reports, which would make it start again.
     pub fn is_paused(&self, round: &Round) -> bool {
-        self.next.is_some() && round.awaits_reports
+        self.scan.is_running() && round.awaits_reports
     }
 
     pub fn unchecked(&self) -> u64 {
@@ -51,52 +57,57 @@ impl Census {
     }
 
     /// Returns the next blocks to check. Adds those to `backlog` that must be looked up.
-    pub fn advance<R: Rows + ?Sized>(
+    pub fn advance<R: Rows + Sync + ?Sized>(
         &mut self,
         view: &View<'_, R>,
         round: &Round,
         backlog: &mut BlockSet,
-    ) -> Result<Vec<StoredBlock>, RowsError> {
+    ) -> Result<Vec<Vec<StoredBlock>>, RowsError> {
         if self.is_paused(round) {
             return Ok(Vec::new());
         }
-        if self.next.is_none() {
+        if !self.scan.is_running() {
             self.unseen = std::mem::take(&mut self.waiting);
-            let starts = std::mem::take(&mut self.is_due) || pays_for(&self.unseen, round);
-            self.next = starts.then_some(BlockOwner { file: 0, index: 0 });
+            if std::mem::take(&mut self.is_due) || pays_for(&self.unseen, round) {
+                self.scan = BlockScan::start();
+            }
         }
-        let mut blocks = Vec::new();
-        if let Some(from) = self.next {
-            (blocks, self.next) = view.scan_blocks(from, STEP)?;
+        let mut parts = self.scan.step(view, MAX_THREADS.min(*CORES), STEP)?;
+        parts.retain(|blocks| !blocks.is_empty());
+        for blocks in &parts {
             let mut seen = BlockSet::default();
             seen.extend(blocks.iter().map(|stored| stored.block.block.id));
             self.waiting.remove_all(&seen);
             self.unseen.remove_all(&seen);
         }
-        if self.next.is_none() {
+        if !self.scan.is_running() {
             backlog.insert_all(&std::mem::take(&mut self.unseen));
         }
-        Ok(blocks)
+        Ok(parts)
     }
 }
 
 /// Recognizes most blocks as sound, without looking up their DataNodes.
 pub(super) struct Sieve {
     /// The racks of the storages in service. A later change of one has its blocks checked again.
-    racks: ByStorage<Arc<str>>,
+    racks: ByStorage<u32>,
+    /// The names at the positions in `racks`.
+    names: Vec<Arc<str>>,
 }
 
 impl Sieve {
     pub fn new(state: &State, round: &Round) -> Self {
-        let datanodes = state.in_service(round.now);
-        let racks = datanodes.flat_map(|d| d.numbers().map(|storage| (storage, d.rack.clone())));
-        Self { racks: racks.collect() }
+        let datanodes = || state.in_service(round.now);
+        let racks =
+            datanodes().zip(0_u32..).flat_map(|(d, rack)| d.numbers().map(move |at| (at, rack)));
+        Self { racks: racks.collect(), names: datanodes().map(|d| d.rack.clone()).collect() }
     }
 
     pub fn is_sound(&self, state: &State, round: &Round, stored: &StoredBlock) -> bool {
         let block = &stored.block.block;
         let replicas = state.replicas_of(block.id);
-        let replicas = replicas.map(|(at, replica)| (self.racks.get(at).map(|r| &**r), replica));
+        let rack = |at| self.racks.get(at).map(|position| &*self.names[*position as usize]);
+        let replicas = replicas.map(|(at, replica)| (rack(at), replica));
         rules::is_sound(stored, replicas, round.has_racks)
             && !rules::is_future(&round.pool, &round.jumps, block.id, block.generation_stamp)
     }

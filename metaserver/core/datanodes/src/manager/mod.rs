@@ -198,7 +198,7 @@ impl Manager {
     ///
     /// # Errors
     /// If rows cannot be read. The manager must not be used afterwards.
-    pub fn step<R: Rows + ?Sized>(
+    pub fn step<R: Rows + Sync + ?Sized>(
         &mut self,
         view: &View<'_, R>,
         changes: BlockChanges,
@@ -243,7 +243,9 @@ impl Manager {
         queue.blocks.insert_all(&due);
         self.collect_events(view, changes, &round)?;
         // The search comes first, because a census need not look up the blocks that it has found.
-        if !(self.census.is_due && self.topology.is_searching()) {
+        let needs_search = self.census.is_due || self.census.awaits_search;
+        if !(needs_search && self.topology.is_searching()) {
+            self.census.awaits_search = false;
             self.advance_census(view, &round)?;
         }
         let mut ids = self.urgent.take(STEP);
@@ -287,6 +289,12 @@ impl Manager {
         let reported = self.datanodes.state.write().leadership.as_mut().map(|leadership| {
             leadership.may_command = round.may_command;
             leadership.jumps.clone_from(&round.jumps);
+            let defers = !self.is_complete && self.census.is_paused(round);
+            leadership.defers_through = defers.then_some(round.pool.last_block);
+            if !defers && !leadership.deferred.get_mut().is_empty() {
+                self.topology.search_for(std::mem::take(leadership.deferred.get_mut()));
+                self.census.awaits_search = true;
+            }
             if !leadership.lost.is_empty() {
                 leadership.counted_dead = None;
             }
@@ -341,20 +349,20 @@ impl Manager {
         Ok(())
     }
 
-    fn advance_census<R: Rows + ?Sized>(
+    fn advance_census<R: Rows + Sync + ?Sized>(
         &mut self,
         view: &View<'_, R>,
         round: &Round,
     ) -> Result<(), RowsError> {
-        let blocks = self.census.advance(view, round, &mut self.backlog.blocks)?;
-        if blocks.is_empty() {
+        let parts = self.census.advance(view, round, &mut self.backlog.blocks)?;
+        if parts.is_empty() {
             return Ok(());
         }
-        self.checks += blocks.len() as u64;
+        self.checks += parts.iter().map(|blocks| blocks.len() as u64).sum::<u64>();
         let datanodes = Arc::clone(&self.datanodes);
         let sieve = datanodes.state.read_slice(|state| Sieve::new(state, round));
         let mut others = Vec::new();
-        for blocks in blocks.chunks(SIEVE_SLICE) {
+        for blocks in parts.iter().flat_map(|blocks| blocks.chunks(SIEVE_SLICE)) {
             datanodes.state.read_slice(|state| {
                 others.extend(blocks.iter().filter(|stored| {
                     let id = stored.block.block.id;
@@ -452,6 +460,9 @@ impl Manager {
             let is_current = self.urgent.blocks.is_empty() && is_settled;
             let queued = [&self.urgent, &self.backlog, &self.lost].map(|queue| queue.blocks.len());
             leadership.unchecked = self.census.unchecked() + queued.iter().sum::<u64>();
+            if self.census.awaits_search || leadership.defers_through.is_some() {
+                leadership.unchecked = leadership.unchecked.max(round.reported_blocks);
+            }
             let is_counted = is_reliable && leadership.unchecked <= MAX_UNCOUNTED;
             let before = leadership.move_counts;
             leadership.move_counts = MoveCounts {

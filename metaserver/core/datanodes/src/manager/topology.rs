@@ -78,6 +78,11 @@ impl Topology {
         has_changed
     }
 
+    /// Lets the next search find the blocks of the DataNodes with these UUIDs too.
+    pub fn search_for(&mut self, datanodes: BTreeSet<String>) {
+        self.changed.extend(datanodes);
+    }
+
     fn next_search(&mut self, state: &State, round: &Round) -> Option<Search> {
         let datanodes = std::mem::take(&mut self.changed);
         let known = datanodes.iter().filter_map(|uuid| state.datanodes.get_key_value(uuid));

@@ -22,7 +22,7 @@ use crate::lock::SlicedLock;
 use crate::lookup::REPORT_TIME;
 use crate::placement;
 use crate::report::ReportError;
-use crate::rules::Condition;
+use crate::rules::{self, Condition};
 use crate::state::{FullReport, FullReportError, RegistrationError, State, block};
 use crate::{
     AdminState, Capacity, Commands, DatanodeInfo, Heartbeat, HeartbeatReply, Location,
@@ -31,6 +31,9 @@ use crate::{
 
 /// Number of replicas that are processed before the lock is released for other calls.
 const SLICE: usize = 1024;
+
+/// Number of replicas of a full report that are decoded and sorted at a time. They take 2 MiB.
+const BATCH: usize = 64 * SLICE;
 
 /// All DataNodes that have registered with this server.
 ///
@@ -190,17 +193,42 @@ impl Datanodes {
         let mut reported = Vec::new();
         loop {
             // The lock is not held while the report is decoded.
-            let slice = replicas.by_ref().take(SLICE).collect::<Result<Vec<_>, _>>()?;
-            if slice.is_empty() {
+            let mut batch = replicas.by_ref().take(BATCH).collect::<Result<Vec<_>, _>>()?;
+            if batch.is_empty() {
                 break;
             }
-            self.state.write_slice(|state| state.add_reported(report, &slice))?;
+            // In this order, successive replicas are found along the same path. Of a block that is
+            // listed twice, the last entry counts.
+            batch.reverse();
+            batch.sort_by_key(|replica| replica.block);
+            batch.dedup_by_key(|replica| replica.block);
+            let added = self.add_batch(report, &batch);
             self.arrivals.iter().for_each(Notify::notify_waiters);
-            reported.extend(slice.iter().map(|replica| replica.block));
+            added?;
+            reported.extend(batch.iter().map(|replica| replica.block));
         }
         reported.sort_unstable();
         reported.dedup();
         self.state.write().hide_unreported(report, reported)
+    }
+
+    fn add_batch(&self, report: FullReport, batch: &[Replica]) -> Result<(), FullReportError> {
+        // These raise the highest numbers of the DataNode, which needs the exclusive lock.
+        let highest = rules::highest(batch);
+        let by_id = batch.iter().rfind(|replica| replica.block == highest.block);
+        let by_stamp = batch.iter().rfind(|replica| replica.generation_stamp == highest.stamp);
+        let newest = Vec::from_iter(by_id.into_iter().chain(by_stamp).copied());
+        self.state.write_slice(|state| state.add_reported(report, &newest))?;
+        let mut others = Vec::new();
+        let mut slices = batch.chunks(SLICE).peekable();
+        while let Some(slice) = slices.next() {
+            others.extend(self.state.parallel_slice(|state| state.add_usual(report, slice))?);
+            if others.len() >= SLICE / 4 || (slices.peek().is_none() && !others.is_empty()) {
+                self.state.write_slice(|state| state.add_reported(report, &others))?;
+                others.clear();
+            }
+        }
+        Ok(())
     }
 
     /// Ends a full report and its lease after its last storage.

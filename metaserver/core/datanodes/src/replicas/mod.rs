@@ -12,6 +12,8 @@ mod pages;
 mod slot;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use crate::Replica;
 use pages::Pages;
@@ -30,7 +32,7 @@ pub struct ReplicaMap {
     pages: Pages,
     table: Table,
     /// Number of replicas by storage number.
-    counts: Vec<u64>,
+    counts: Vec<AtomicU64>,
 }
 
 impl ReplicaMap {
@@ -54,6 +56,32 @@ impl ReplicaMap {
                 *count(&mut self.counts, storage) += 1;
             }
         });
+    }
+
+    /// Adds the replicas that `may_add` accepts, that fit into their slots, and whose blocks are
+    /// neither on `storage` nor on its `siblings`. Other threads may do the same meanwhile.
+    ///
+    /// Returns the replicas that it has neither added nor found.
+    pub fn add_shared(
+        &self,
+        replicas: &[Replica],
+        storage: StorageNumber,
+        siblings: &[StorageNumber],
+        may_add: impl Fn(&Replica) -> bool,
+    ) -> Vec<Replica> {
+        let Some(count) = self.counts.get(storage.get() as usize) else { return replicas.to_vec() };
+        let mut added = 0;
+        let others = self.pages.fill(replicas, |replica, slot| {
+            let is_here = |(at, _): &Entry| *at == storage || siblings.contains(at);
+            if let Some(known) = slot.entries(replica.block).find(is_here) {
+                return known == (storage, *replica);
+            }
+            let is_added = may_add(replica) && slot.insert((storage, *replica)).is_some();
+            added += u64::from(is_added);
+            is_added
+        });
+        count.fetch_add(added, Relaxed);
+        others
     }
 
     /// Removes the replica of a block from a storage, whatever its version.
@@ -137,16 +165,16 @@ impl ReplicaMap {
 
     /// Returns the number of replicas on a storage.
     pub fn count(&self, storage: StorageNumber) -> u64 {
-        self.counts.get(storage.get() as usize).copied().unwrap_or(0)
+        self.counts.get(storage.get() as usize).map_or(0, |count| count.load(Relaxed))
     }
 }
 
-fn count(counts: &mut Vec<u64>, storage: StorageNumber) -> &mut u64 {
+fn count(counts: &mut Vec<AtomicU64>, storage: StorageNumber) -> &mut u64 {
     let index = storage.get() as usize;
     if counts.len() <= index {
-        counts.resize(index + 1, 0);
+        counts.resize_with(index + 1, AtomicU64::default);
     }
-    &mut counts[index]
+    counts[index].get_mut()
 }
 
 /// Keeps the replicas of a block on the storages for which `keep` returns true.

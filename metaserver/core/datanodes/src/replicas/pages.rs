@@ -3,10 +3,18 @@
 //! Ids are divided into *cells*. A cell that is more than half full is a dense page, with a slot
 //! for each id. A sparse page lists the used slots of one or more cells. Sparse pages split and
 //! merge like the leaves of a B-tree.
+//!
+//! Each page has a lock, so that several reports fill slots at once. They hold one lock at a time.
+//! Readers lock recursively, because the visitor of a scan may look a block up.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+
+use parking_lot::RwLock;
 
 use super::slot::Slot;
+use crate::Replica;
 
 /// Ids in a cell. A dense page then fills an allocation of 8 KiB.
 const CELL: u64 = (8192 / size_of::<Slot>()) as u64;
@@ -42,9 +50,9 @@ enum Page {
 #[derive(Debug, Default)]
 pub(super) struct Pages {
     /// By first id, which starts a cell. A page ends where the next one starts, at the latest.
-    pages: BTreeMap<u64, Page>,
-    used: usize,
-    bytes: usize,
+    pages: BTreeMap<u64, RwLock<Page>>,
+    used: AtomicUsize,
+    bytes: AtomicUsize,
 }
 
 fn cell(id: u64) -> u64 {
@@ -54,28 +62,61 @@ fn cell(id: u64) -> u64 {
 impl Pages {
     /// Returns the number of slots that are not empty.
     pub fn used(&self) -> usize {
-        self.used
+        self.used.load(Relaxed)
     }
 
     /// Returns the bytes on the heap.
     pub fn bytes(&self) -> usize {
-        self.bytes
+        self.bytes.load(Relaxed)
     }
 
     pub fn get(&self, id: u64) -> Slot {
-        let page = self.pages.range(..=id).next_back();
-        page.and_then(|(first, page)| page.get(page.offset(*first, id)?)).unwrap_or_default()
+        let Some((first, page)) = self.pages.range(..=id).next_back() else {
+            return Slot::default();
+        };
+        let page = page.read_recursive();
+        page.offset(*first, id).and_then(|offset| page.get(offset)).unwrap_or_default()
+    }
+
+    /// Calls `add` with the slots of replicas, which it must not empty. Returns the replicas for
+    /// which it returns false, or no page has room.
+    pub fn fill(
+        &self,
+        replicas: &[Replica],
+        mut add: impl FnMut(&Replica, &mut Slot) -> bool,
+    ) -> Vec<Replica> {
+        let (mut others, mut used, mut bytes) = (Vec::new(), 0, 0);
+        for replica in replicas {
+            let mut is_done = false;
+            if let Some((first, page)) = self.pages.range(..=replica.block).next_back() {
+                let mut page = page.write();
+                let is_full = matches!(&*page, Page::Sparse(listed) if listed.len() >= MAX_SPARSE);
+                if !is_full && let Some(offset) = page.offset(*first, replica.block) {
+                    let before = (page.used(), page.bytes());
+                    page.update(offset, |slot| is_done = add(replica, slot));
+                    used += page.used() - before.0;
+                    bytes += page.bytes() - before.1;
+                }
+            }
+            if !is_done {
+                others.push(*replica);
+            }
+        }
+        self.used.fetch_add(used, Relaxed);
+        self.bytes.fetch_add(bytes, Relaxed);
+        others
     }
 
     /// Changes the slot of an id, which may be empty before and after.
     pub fn update(&mut self, id: u64, change: impl FnOnce(&mut Slot)) {
         if let Some((&first, page)) = self.pages.range_mut(..=id).next_back()
-            && let Some(offset) = page.offset(first, id)
+            && let Some(offset) = page.get_mut().offset(first, id)
         {
+            let page = page.get_mut();
             let (used, bytes) = (page.used(), page.bytes());
             page.update(offset, change);
-            self.used = self.used + page.used() - used;
-            self.bytes = self.bytes + page.bytes() - bytes;
+            *self.used.get_mut() = self.used.load(Relaxed) + page.used() - used;
+            *self.bytes.get_mut() = self.bytes.load(Relaxed) + page.bytes() - bytes;
             if page.is_misshapen() {
                 let slots = self.take(first);
                 self.put(&slots);
@@ -99,6 +140,7 @@ impl Pages {
             if scanned >= STEP {
                 return Some(first);
             }
+            let page = page.read_recursive();
             scanned += page.used();
             page.for_each(first, |id, slot| {
                 if id >= start {
@@ -118,8 +160,9 @@ impl Pages {
     /// Removes a page, and returns its used slots with their ids.
     fn take(&mut self, first: u64) -> Vec<(u64, Slot)> {
         let Some(page) = self.pages.remove(&first) else { return Vec::new() };
-        self.used -= page.used();
-        self.bytes -= page.bytes();
+        let page = page.into_inner();
+        *self.used.get_mut() -= page.used();
+        *self.bytes.get_mut() -= page.bytes();
         let mut slots = Vec::with_capacity(page.used());
         page.for_each(first, |id, slot| slots.push((id, slot)));
         slots
@@ -140,9 +183,9 @@ impl Pages {
             let parts = if left.len() > right.len() { [left, right] } else { [right, left] };
             return parts.into_iter().for_each(|part| self.put(part));
         };
-        self.used += page.used();
-        self.bytes += page.bytes();
-        self.pages.insert(first, page);
+        *self.used.get_mut() += page.used();
+        *self.bytes.get_mut() += page.bytes();
+        self.pages.insert(first, RwLock::new(page));
         if slots.len() < MIN_SPARSE {
             self.merge(first);
         }
@@ -154,6 +197,7 @@ impl Pages {
         let (before, own) = (self.pages.range(..first).next_back(), onwards.next());
         let pairs = [before.zip(own), own.zip(onwards.next())];
         let pair = pairs.into_iter().flatten().find(|((left, a), (right, b))| {
+            let (a, b) = (a.read(), b.read());
             a.used() + b.used() <= MAX_SPARSE / 2 && **right - **left < SPAN - b.last_offset()
         });
         if let Some(((&left, _), (&right, _))) = pair {
@@ -194,7 +238,7 @@ impl Page {
             Self::Dense { slots, .. } => size_of_val::<[Slot]>(slots),
         };
         // Nodes of a B-tree are about half full at worst.
-        slots + 2 * size_of::<(u64, Self)>()
+        slots + 2 * size_of::<(u64, RwLock<Self>)>()
     }
 
     /// `None`: the id is beyond this page.

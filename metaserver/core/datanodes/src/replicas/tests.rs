@@ -124,6 +124,25 @@ fn storage_numbers_of_24_bits_fit_into_a_slot() {
 }
 
 #[test]
+fn threads_add_replicas_at_once_and_return_those_that_do_not_fit() {
+    let replicas = Vec::from_iter((FIRST..FIRST + 2000).map(|id| block(id, 1)));
+    let mut map = ReplicaMap::default();
+    replicas.iter().step_by(3).for_each(|replica| map.insert(replica, storage(4)));
+    let add = |number| (number, map.add_shared(&replicas, storage(number), &[], |_| true));
+    let left = std::thread::scope(|scope| {
+        [1, 2, 3].map(|number| scope.spawn(move || add(number))).map(|own| own.join().unwrap())
+    });
+    assert!((1..=3).any(|number| map.count(storage(number)) > 0));
+    for (number, others) in left {
+        assert_eq!(map.count(storage(number)) + others.len() as u64, 2000);
+        others.iter().for_each(|replica| map.insert(replica, storage(number)));
+        assert!(replicas.iter().all(|replica| storages(&map, replica).contains(&number)));
+    }
+    assert_eq!(map.blocks(), 2000);
+    assert_eq!((map.retain(0, |_, _| false), map.bytes()), (None, 0));
+}
+
+#[test]
 fn pages_without_replicas_are_removed() {
     let mut map = ReplicaMap::default();
     for id in [0, FIRST, u64::MAX] {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use metafs_datanodes::{Replica, StorageKind};
-use metafs_namespace::Mutation;
-use metafs_namespace::blocks::BlockOwner;
+use metafs_datanodes::{BlockScan, Replica, StorageKind};
+use metafs_namespace::blocks::{Block, BlockOwner, FileBlock};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::{Mutation, keys};
 
 use crate::clients::path;
 use crate::cluster::{Cluster, DEAD_AFTER};
@@ -32,7 +32,51 @@ fn a_scan_of_any_step_finds_the_same_as_lookups() {
             next = after;
         }
         assert_eq!(found, expected);
+
+        let (mut scan, mut found) = (BlockScan::start(), Vec::new());
+        while scan.is_running() {
+            let parts = scan.step(&cluster.view(), limit, 1).unwrap();
+            assert!(found.len() != 1 || parts.len() == limit, "the second step has all threads");
+            found.extend(parts.into_iter().flatten());
+        }
+        found.sort_by_key(|stored| stored.file);
+        assert_eq!(found, expected);
     }
+}
+
+#[test]
+fn a_removed_block_that_is_reported_while_the_first_census_waits_is_deleted() {
+    let mut cluster = Cluster::new(1);
+    let [first, removed] = [(); 2].map(|()| cluster.write(1, &[0], false));
+    let (stored, replica) = (cluster.stored(first).unwrap(), cluster.datanodes[0].disk[&first]);
+    cluster.delete(removed);
+    cluster.datanodes[0].disk.remove(&removed);
+    cluster.datanodes[0].kill();
+    cluster.datanodes[0].is_down = false;
+    // More blocks than a step reads. Commands would take too long.
+    let (mut rows, mut pool) =
+        (cluster.rows.clone(), cluster.view().block_pool().unwrap().unwrap());
+    for index in 1..17_000 {
+        pool.last_block += 1;
+        let (id, file) = (pool.last_block, stored.file);
+        let row = FileBlock::committed(Block { id, ..stored.block.block });
+        rows.rows.insert(keys::block(file, index), keys::encode(&row).unwrap());
+        rows.rows.insert(keys::block_owner(id), keys::encode(&BlockOwner { file, index }).unwrap());
+        cluster.datanodes[0].disk.insert(id, Replica { block: id, ..replica });
+    }
+    rows.rows.insert(keys::BLOCK_POOL_KEY.to_vec(), keys::encode(&pool).unwrap());
+    cluster.reset(rows);
+    cluster.run(3);
+    assert!(cluster.known().awaits_reports(cluster.now));
+
+    let late = Replica { block: removed, ..replica };
+    cluster.datanodes[0].disk.insert(removed, late);
+    let (uuid, disk) = (&cluster.datanodes[0].uuid, cluster.datanodes[0].disk.values().copied());
+    cluster.known().full_report(uuid, uuid, StorageKind::Disk, disk.map(Ok)).unwrap();
+    cluster.deleted = Some(Vec::new());
+    cluster.run(40);
+    assert_eq!(cluster.status().missing, 0);
+    assert_eq!(cluster.deleted, Some(vec![late]));
 }
 
 #[test]
