@@ -72,6 +72,11 @@ impl MemoryBackend {
         self.datanodes.clone()
     }
 
+    /// Returns a copy of the rows for a block manager.
+    pub fn copy_of_rows(&self) -> MemoryRows {
+        self.rows.read().clone()
+    }
+
     /// Moves the cluster time ahead.
     pub fn advance_time(&self, by: Duration) {
         *self.time_offset.write() += by;

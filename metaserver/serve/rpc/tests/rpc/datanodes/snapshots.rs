@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use metafs_datanodes::{Manager, Progress};
 use metafs_frontend::Backend;
 use metafs_namespace::blocks::BlockChanges;
-use metafs_namespace::{Format, Mutation};
+use metafs_namespace::{Format, Mutation, View};
 use metafs_rpc::proto::hdfs::datanode::CommitBlockSynchronizationRequestProto;
 use metafs_rpc::proto::hdfs::{
     ConcatRequestProto, ListCorruptFileBlocksResponseProto, TruncateRequestProto,
@@ -98,8 +98,8 @@ fn a_truncation_makes_the_datanode_copy_a_block_of_a_snapshot() {
     let mut recoveries = (1..20).filter_map(|seconds| {
         let progress = Progress { applied: backend.state_id(), backed_up: None };
         let now = Instant::now() + Duration::from_secs(seconds);
-        let step = backend
-            .applied(|view| Ok(manager.step(view, BlockChanges::default(), progress, now)?));
+        let rows = server.backend.copy_of_rows();
+        let step = manager.step(&View::new(&rows).unwrap(), BlockChanges::default(), progress, now);
         for op in step.unwrap().proposals {
             server.backend.apply(Op::Blocks(op)).unwrap();
         }

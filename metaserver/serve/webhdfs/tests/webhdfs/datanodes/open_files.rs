@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use metafs_datanodes::{Manager, Progress};
+use metafs_namespace::View;
 use metafs_namespace::blocks::BlockChanges;
 
 use super::*;
@@ -79,9 +80,8 @@ fn fsck_shows_the_blocks_of_an_open_file_that_the_leader_counts_as_missing() {
     let mut manager = Manager::new(server.backend.shared_datanodes(), 1, now);
     let progress = Progress { applied: 1, backed_up: None };
     for later in [40, 60].map(|seconds| now + Duration::from_secs(seconds)) {
-        backend
-            .applied(|view| Ok(manager.step(view, BlockChanges::default(), progress, later)?))
-            .unwrap();
+        let rows = server.backend.copy_of_rows();
+        manager.step(&View::new(&rows).unwrap(), BlockChanges::default(), progress, later).unwrap();
     }
     for query in ["path=/", "openforwrite=1"] {
         fsck(&server, query, &["MISSING 2 blocks", "give-up-block"], "is CORRUPT");
