@@ -98,7 +98,8 @@ pub async fn set_safe_mode(
     if action == SafeMode::ForceExit {
         let (node, known) = (admin.node()?, admin.server.datanodes());
         node.read().await?;
-        let skip = node.view(|view| known.force_exit(view, Instant::now())).flatten();
+        let highest = known.highest(Instant::now());
+        let skip = node.view(|view| known.force_exit(view, highest)).flatten();
         if let Some(skip) = skip.map_err(|e| AdminError::new(ErrorCode::Internal, e.to_string()))? {
             let _ = admin.propose(Op::Blocks(skip)).await?;
         }

@@ -67,7 +67,8 @@ fn describe(
     absent: Option<AbsentBlocks>,
 ) -> Result<(MoveOut, MoveOutStatus), RowsError> {
     let datanodes = server.datanodes();
-    let clearance = node.view(|view| datanodes.clearance(view, 0, Instant::now()))??;
+    let highest = datanodes.highest(Instant::now());
+    let clearance = node.view(|view| datanodes.clearance(view, 0, highest))??;
     let orphans = datanodes.orphans().map_or_else(Tally::default, |orphans| {
         let first = orphans.blocks.into_iter().take(Tally::EXAMPLES);
         Tally { count: orphans.count, examples: first.map(|orphan| orphan.name).collect() }
@@ -231,7 +232,8 @@ pub async fn cancel(
     node.read().await?;
     let (datanodes, now) = (admin.server.datanodes(), Instant::now());
     let awaits_reports = datanodes.awaits_reports(now);
-    let found = node.view(|view| (view.move_out_phase(), datanodes.clearance(view, 0, now)));
+    let highest = datanodes.highest(now);
+    let found = node.view(|view| (view.move_out_phase(), datanodes.clearance(view, 0, highest)));
     let (phase, clearance) = found.map_err(internal)?;
     if phase == MoveOutPhase::StoppedCopy && never_handed_over && !orphan_newer_blocks {
         if clearance.map_err(internal)? == Clearance::Denied {

@@ -115,8 +115,9 @@ fn backup_facts(server: &ServerState, node: &Replica) -> BackupFacts {
 /// ignore a leader whose volume was reset.
 async fn jump(server: &ServerState, node: &Replica, term: u64) -> Result<(), RowsError> {
     let (datanodes, now) = (server.datanodes(), Instant::now());
-    let (clearance, is_allowed) =
-        node.view(|view| (datanodes.clearance(view, term, now), view.allows(Action::Maintain)))?;
+    let highest = datanodes.highest(now);
+    let (clearance, is_allowed) = node
+        .view(|view| (datanodes.clearance(view, term, highest), view.allows(Action::Maintain)))?;
     if clearance? == Clearance::AfterJump
         && is_allowed?
         && datanodes.capacity(now).capacity > 0

@@ -48,7 +48,8 @@ pub async fn prepare(
     time_ms: i64,
 ) -> Result<Result<(), FsError>, ProposeError> {
     let clearance = |term| {
-        let found = node.view(|view| datanodes.clearance(view, term, Instant::now()));
+        let highest = datanodes.highest(Instant::now());
+        let found = node.view(|view| datanodes.clearance(view, term, highest));
         found.flatten().map_err(|error| ProposeError::Retriable(error.to_string()))
     };
     if leader_term(node).map(clearance).transpose()? == Some(Clearance::Granted) {

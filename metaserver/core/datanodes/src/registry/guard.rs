@@ -1,6 +1,7 @@
 //! Decides whether the leader may give out block ids and generation stamps.
 //!
 //! The views must have the leader's latest rows: in an earlier one, its own blocks seem too new.
+//! Entries are applied while a view is read, so callers get `highest` before they take the view.
 
 use std::time::Instant;
 
@@ -35,6 +36,11 @@ impl Datanodes {
             .with(Restriction::BlocksFromFuture, self.is_namespace_behind()))
     }
 
+    /// The highest block id and generation stamp that live DataNodes have reported.
+    pub fn highest(&self, now: Instant) -> Counters {
+        self.state.read().highest(now)
+    }
+
     /// Decides whether the leader of `term` may use the counters of `view`.
     ///
     /// # Errors
@@ -43,9 +49,8 @@ impl Datanodes {
         &self,
         view: &View<'_, R>,
         term: u64,
-        now: Instant,
+        highest: Counters,
     ) -> Result<Clearance, RowsError> {
-        let highest = self.state.read().highest(now);
         let Some(pool) = view.block_pool()? else { return Ok(Clearance::Granted) };
         Ok(if highest.lead(Counters::of(&pool)) > 0 || self.is_namespace_behind() {
             Clearance::Denied
@@ -69,9 +74,8 @@ impl Datanodes {
     pub fn force_exit<R: Rows + ?Sized>(
         &self,
         view: &View<'_, R>,
-        now: Instant,
+        highest: Counters,
     ) -> Result<Option<BlockOp>, RowsError> {
-        let highest = self.state.read().highest(now);
         let lead = view.block_pool()?.map_or(0, |pool| highest.lead(Counters::of(&pool)));
         Ok(if view.format().has(BLOCK_FLOOR) {
             (lead > 0 || self.is_namespace_behind()).then_some(BlockOp::SkipPast(highest))

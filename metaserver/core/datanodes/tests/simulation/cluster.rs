@@ -114,7 +114,8 @@ impl Cluster {
 
     /// Whether the leader may give out ids and stamps. It jumps first if it has to.
     pub fn is_cleared(&mut self) -> bool {
-        let clearance = self.known().clearance(&self.view(), self.term, self.now).unwrap();
+        let highest = self.known().highest(self.now);
+        let clearance = self.known().clearance(&self.view(), self.term, highest).unwrap();
         if clearance == Clearance::AfterJump {
             self.manage(BlockOp::Jump);
             self.known().set_jumped(self.term);
@@ -123,7 +124,8 @@ impl Cluster {
     }
 
     pub fn force_exit(&mut self) {
-        if let Some(op) = self.known().force_exit(&self.view(), self.now).unwrap() {
+        let highest = self.known().highest(self.now);
+        if let Some(op) = self.known().force_exit(&self.view(), highest).unwrap() {
             self.manage(op);
         }
     }
