@@ -479,6 +479,10 @@ campaigns:
     options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
     short: [--minutes 1, --minutes 1 --cold]
     run: need_root sessions; soak_servers sessions "$@"
+  - name: scale
+    options: '[--files N] [--datanodes N] [--racks N] [--memory SIZE] [--delay-us N] [--rate N]'
+    short: [--files 200000 --datanodes 100 --racks 10 --memory 32Mi --heartbeat-seconds 2 --seconds 8]
+    run: soak_scale "$@"
   - name: upgrade
     options: '[--minutes N] [--seed S]'
     short: [--minutes 1]

@@ -94,6 +94,16 @@ soak_servers() {
   HADOOP_SCRIPT=$E2E/clients/hadoop exec "$METAFS_BIN_DIR/metafs-soak" "$@"
 }
 
+# soak_scale OPTION...: unlike the other campaigns, it needs the optimised benchmarks.
+soak_scale() {
+  if [[ -z ${METAFS_BIN_DIR:-} ]]; then
+    step "compilers" packages_compile
+    step "$ROCKSDB_STEP" build_rocksdb
+    step "the project's programs" build_benchmarks
+  fi
+  exec "${METAFS_BIN_DIR:-$BINARIES}/metafs-rpc-bench" soak "$@"
+}
+
 # soak_blocks CAMPAIGN OPTION...
 soak_blocks() {
   use_programs

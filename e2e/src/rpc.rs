@@ -3,7 +3,7 @@
 //! A session sends the same as Hadoop's client: client ids, call ids, retry counts and state ids.
 //! It returns exceptions unchanged, and retries nothing.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -11,7 +11,7 @@ pub use metafs_hadoop_client::rpc::Exception;
 use metafs_hadoop_client::rpc::{self, Options, wire};
 use metafs_rpc::proto::hdfs::{CreateRequestProto, FsPermissionProto};
 use prost::Message;
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::timeout;
 
 use crate::sasl::Login;
@@ -85,6 +85,23 @@ impl Connection {
     pub async fn open(session: &Session, server: SocketAddr) -> anyhow::Result<Self> {
         let stream =
             timeout(session.timeout, TcpStream::connect(server)).await.context("connecting")??;
+        Self::over(session, stream).await
+    }
+
+    /// Like [`Self::open`], from a given address of this machine.
+    pub async fn open_from(
+        session: &Session,
+        source: Ipv4Addr,
+        server: SocketAddr,
+    ) -> anyhow::Result<Self> {
+        let socket = TcpSocket::new_v4()?;
+        socket.bind((source, 0).into())?;
+        let stream =
+            timeout(session.timeout, socket.connect(server)).await.context("connecting")??;
+        Self::over(session, stream).await
+    }
+
+    async fn over(session: &Session, stream: TcpStream) -> anyhow::Result<Self> {
         stream.set_nodelay(true)?;
         let login = session.login.as_ref().map_or(Ok(rpc::Login::Simple), Login::activate)?;
         let mut options = Options {

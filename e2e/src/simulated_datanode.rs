@@ -25,7 +25,7 @@ use crate::cluster::{SUPERUSER, TIMEOUT};
 use crate::rpc::{Connection, Session};
 use crate::wait::eventually;
 
-const PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.DatanodeProtocol";
+pub const PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.DatanodeProtocol";
 
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
 

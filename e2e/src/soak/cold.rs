@@ -11,7 +11,8 @@ use futures::future::select_all;
 use metafs_admin_api::CompactRequest;
 use tokio::time::sleep;
 
-use crate::cluster::{Cluster, Options};
+use crate::cluster::{Cluster, Options, TIMEOUT};
+use crate::server::Timings;
 use crate::slow_disk::SlowDisk;
 use crate::tree::Tree;
 use crate::webhdfs::Client;
@@ -25,16 +26,32 @@ const FILES_PER_DIRECTORY: u64 = 100;
 const LISTING_PAUSE: Duration = Duration::from_millis(50);
 const FLUSH_PAUSE: Duration = Duration::from_secs(3);
 
-/// Forms a cluster whose servers have the disk and tiny caches.
+/// Forms a cluster whose servers have the disk and tiny caches, and imports a tree.
 pub(super) async fn form(options: Options, disk: &SlowDisk) -> anyhow::Result<Cluster> {
     let members = Vec::from_iter(0..options.servers);
-    let mut cluster = Cluster::stopped(options).await?;
+    let observers = &members[options.servers - options.observers..];
+    let Timings { heartbeat_ms, election_min_ms, election_max_ms } = options.timings;
+    // An election would interrupt the import.
+    let mut cluster = Cluster::stopped(Options { timings: Timings::PRODUCTION, ..options }).await?;
     for server in cluster.servers_and_spares_mut() {
         server.set_env("METAFS_MEMORY", MEMORY);
         disk.attach(server);
     }
     cluster.start_all().await?;
     cluster.form(&members).await?;
+    cluster.wait_until_ready().await?;
+    cluster.wait_for_roles(observers).await?;
+    import_tree(&cluster).await?;
+    for server in cluster.servers_and_spares_mut() {
+        if server.is_running() {
+            server.terminate(TIMEOUT).await?;
+        }
+        server.configure(&format!(
+            "raft: {{heartbeatMs: {heartbeat_ms}, electionMinMs: {election_min_ms}, \
+             electionMaxMs: {election_max_ms}}}"
+        ))?;
+    }
+    cluster.start_all().await?;
     cluster.wait_until_ready().await?;
     Ok(cluster)
 }
@@ -45,7 +62,6 @@ pub(super) async fn run(
     disk: &SlowDisk,
     campaign: impl AsyncFnOnce(&mut Cluster) -> anyhow::Result<String>,
 ) -> anyhow::Result<String> {
-    import_tree(cluster).await?;
     disk.set_delay(DELAY)?;
     let (servers, listings) = (cluster.servers(), AtomicU64::new(0));
     let flushes = select_all(servers.iter().map(|it| Box::pin(flush(it.admin().clone()))));

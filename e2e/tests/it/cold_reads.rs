@@ -9,7 +9,7 @@ use metafs_e2e::slow_disk::SlowDisk;
 use metafs_e2e::wait::eventually;
 use metafs_e2e::webhdfs::Client;
 
-/// Large enough for a blob file. No cache keeps those, so no warm-up can spare a read the disk.
+/// Large enough for a blob file. Only a read of the content brings that into a cache.
 const CONTENT: &[u8] = &[7; 8 << 10];
 
 #[tokio::test]

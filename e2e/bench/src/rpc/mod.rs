@@ -58,6 +58,8 @@ pub enum Command {
     Load(LoadArgs),
     /// Measures one server with millions of files and simulated DataNodes.
     Scale(crate::scale::Args),
+    /// Takes three large servers with a slow disk through a failover, restarts and a dead rack.
+    Soak(crate::scale::campaign::Args),
     /// Times an ordinary user's removal of large trees.
     Removal(removal::Args),
     /// Compares directory snapshots: their creation, diffs, deletion, and writes below them.
@@ -116,6 +118,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
         Command::Load(args) => generate_load(args).await,
         Command::Namenode(args) => namenode::serve(args).await,
         Command::Scale(args) => crate::scale::run(args).await,
+        Command::Soak(args) => crate::scale::campaign::run(args).await,
         Command::Removal(args) => removal::run(args).await,
         Command::Snapshots(args) => snapshots::run(args).await,
         Command::MoveIn(args) => crate::move_in::run(args).await,

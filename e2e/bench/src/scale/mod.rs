@@ -4,7 +4,9 @@
 //! - `layout` computes the files and the places of their replicas, and `volume` stores the files.
 //! - `fleet` simulates the DataNodes, and `reader` is the client.
 //! - `subject` measures the server, and `events` what failures cost it.
+//! - [`campaign`] puts three servers with these files through failures.
 
+pub mod campaign;
 mod events;
 mod fleet;
 mod layout;

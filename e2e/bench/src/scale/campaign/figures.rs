@@ -1,0 +1,92 @@
+//! Measures the phases and the servers, as tables in Markdown.
+
+use std::collections::HashMap;
+use std::time::Instant;
+
+use anyhow::Context as _;
+use metafs_e2e::cluster::Cluster;
+use metafs_e2e::procfs;
+use metafs_e2e::server::Server;
+
+use super::client::Calls;
+
+pub const PHASES: &str = "| phase | s | calls/s | p50, p99, longest (ms) | retried calls \
+    | disk reads | CPU of each server (s) | leader | term |\n|---|--:|--:|--:|--:|--:|--:|--:|--:|";
+
+/// The metrics of a server at one moment. There are none if it does not answer.
+pub struct Metrics(String);
+
+impl Metrics {
+    pub async fn of(server: &Server) -> Self {
+        Self(server.health("/metrics").await.unwrap_or_default().1)
+    }
+
+    /// `name` lacks the prefix `metafs_`.
+    pub fn get(&self, name: &str) -> Option<u64> {
+        let prefix = format!("metafs_{name} ");
+        self.0.lines().find_map(|line| line.strip_prefix(&prefix))?.parse().ok()
+    }
+}
+
+/// The counters at the start of a phase.
+pub struct Phase {
+    pub start: Instant,
+    disk_reads: u64,
+    /// By process id.
+    cpu_us: HashMap<u32, u64>,
+}
+
+impl Phase {
+    pub fn begin(cluster: &Cluster, disk_reads: u64) -> Self {
+        let pids = cluster.servers().iter().filter_map(Server::pid);
+        let cpu_us = pids.map(|pid| (pid, procfs::cpu_us(pid).unwrap_or(0))).collect();
+        Self { start: Instant::now(), disk_reads, cpu_us }
+    }
+
+    /// Returns the cells of [`PHASES`] after the name.
+    pub async fn cells(
+        &self,
+        cluster: &Cluster,
+        disk_reads: u64,
+        calls: Calls,
+    ) -> anyhow::Result<String> {
+        let (Calls { mut times, retried }, seconds) = (calls, self.start.elapsed().as_secs_f64());
+        times.sort_unstable();
+        let [p50, p99, longest] = [50_usize, 99, 100].map(|percent| {
+            let time = times.get(times.len().saturating_sub(1) * percent / 100);
+            time.map_or(0.0, |time| time.as_secs_f64() * 1e3)
+        });
+        let used = |server: &Server| {
+            let pid = server.pid()?;
+            let before = self.cpu_us.get(&pid).copied().unwrap_or(0);
+            Some(format!("{:.0}", (procfs::cpu_us(pid).ok()? - before) as f64 / 1e6))
+        };
+        let cpu = cluster.servers().iter().map(|server| used(server).unwrap_or_else(|| "-".into()));
+        let cpu = Vec::from_iter(cpu).join(", ");
+        let (rate, reads) = (times.len() as f64 / seconds, disk_reads - self.disk_reads);
+        let leader = cluster.leader().await?;
+        let term = cluster.server(leader).status().await?.term;
+        Ok(format!(
+            "{seconds:.0} | {rate:.0} | {p50:.1}, {p99:.1}, {longest:.0} | {retried} | {reads} \
+             | {cpu} | {leader} | {term}"
+        ))
+    }
+}
+
+pub async fn print_sizes(cluster: &Cluster, files: u64) -> anyhow::Result<()> {
+    println!(
+        "\n| server | resident (MiB) | peak (MiB) | bytes of locations for each block \
+         | bytes of table files for each file |\n|---|--:|--:|--:|--:|"
+    );
+    for (index, server) in cluster.servers().iter().enumerate() {
+        let pid = server.pid().context("a server does not run")?;
+        let (resident, peak) = (procfs::resident(pid)? >> 20, procfs::peak_resident(pid)? >> 20);
+        let locations = server.metric("metafs_blocks_memory_bytes").await? / files as f64;
+        let state = server.data_dir().join("state");
+        let generation = std::fs::read_to_string(state.join("CURRENT"))?;
+        let tables = metafs_e2e::healing::files(&state.join(generation.trim()), ".sst")?;
+        let bytes: u64 = tables.iter().filter_map(|path| Some(path.metadata().ok()?.len())).sum();
+        println!("| {index} | {resident} | {peak} | {locations:.1} | {} |", bytes / files);
+    }
+    Ok(())
+}
