@@ -5,6 +5,7 @@
 //!   on loopback [`addresses`], or run in network namespaces ([`netns`]).
 //! - [`disk`] simulates a disk that loses power, fails or is full. [`volume`] inspects its files.
 //! - A [`slow_disk`] delays or holds the reads of RocksDB.
+//! - [`delay`] adds latency to connections.
 //! - [`tablestore`] starts the Tablestore emulator, and [`minio`] an S3 server.
 //! - [`hadoop`] runs Hadoop's programs: [`datanodes`], and a [`namenode`] for comparisons.
 //! - [`security`] makes both kinds of cluster secure, with a [`kdc`]. That is a [`daemon`], as
@@ -36,6 +37,7 @@ pub mod cleanup;
 pub mod cluster;
 pub mod daemon;
 pub mod datanodes;
+pub mod delay;
 pub mod directories;
 pub mod disk;
 pub mod faults;

@@ -5,15 +5,20 @@
 
 use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use crate::addresses;
-use crate::daemon::Daemon;
+use crate::daemon::{self, Daemon};
 use crate::hadoop::{self, Hadoop, Site};
 use crate::security::{self, Security};
 use crate::server::ports;
+use crate::{addresses, delay};
 
 const NAMESERVICE: &str = "ns";
 const JOURNAL_PORT: u16 = 8485;
+const DELAYED_JOURNAL_PORT: u16 = 8486;
+
+/// An image of ten million files takes minutes to load.
+const START_TIMEOUT: Duration = Duration::from_secs(900);
 
 const SETTINGS: &[(&str, &str)] = &[
     ("hadoop.user.group.static.mapping.overrides", "hdfs=supergroup"),
@@ -54,6 +59,12 @@ pub struct Options {
     pub audit_log: Option<PathBuf>,
     /// Turns on Kerberos and HTTPS.
     pub security: Option<security::Options>,
+    /// A storage directory on which the NameNode starts. It is moved, within its file system.
+    pub image: Option<PathBuf>,
+    /// Replaces `NAMENODE_OPTS`.
+    pub jvm: Option<String>,
+    /// Added to each round trip to a JournalNode.
+    pub journal_delay: Option<Duration>,
 }
 
 /// All its processes end when this is dropped.
@@ -82,7 +93,14 @@ impl NameNode {
             None => Ok(Site::new(NAMESERVICE, hosts)),
         };
         let (namenodes, journals) = hosts.split_at(2);
-        let quorum = Vec::from_iter(journals.iter().map(|host| format!("{host}:{JOURNAL_PORT}")));
+        let mut port = JOURNAL_PORT;
+        if let Some(time) = options.journal_delay {
+            port = DELAYED_JOURNAL_PORT;
+            for &host in journals {
+                delay::forward((host, port).into(), (host, JOURNAL_PORT).into(), time)?;
+            }
+        }
+        let quorum = Vec::from_iter(journals.iter().map(|host| format!("{host}:{port}")));
         let edits = format!("qjournal://{}/{NAMESERVICE}", quorum.join(";"));
         let site = site_of(namenodes)
             .await?
@@ -102,9 +120,24 @@ impl NameNode {
         let (active, observer) = (namenodes[0], options.observer.then_some(namenodes[1]));
 
         let journalnodes = start_journalnodes(&hadoop, journals).await?;
-        let mut daemons = vec![start_namenode(&hadoop, "nn1", active, "-format").await?];
+        let jvm = options.jvm.or_else(|| std::env::var("NAMENODE_OPTS").ok());
+        let jvm = jvm.as_deref().unwrap_or("-Xmx4g");
+        let mut setup = hadoop.command();
+        setup.args(["namenode", "-Ddfs.ha.namenode.id=nn1"]);
+        if let Some(image) = &options.image {
+            std::fs::create_dir_all(hadoop.dir().join("tmp"))?;
+            std::fs::rename(image, hadoop.dir().join("tmp/nn1"))?;
+            // This loads the image too, so it needs the same heap.
+            setup.env("HADOOP_OPTS", jvm).arg("-initializeSharedEdits");
+        } else {
+            setup.arg("-format");
+        }
+        daemon::run(setup.arg("-nonInteractive")).await?;
+        let mut daemons = vec![start_namenode(&hadoop, "nn1", active, jvm).await?];
         if let Some(host) = observer {
-            daemons.push(start_namenode(&hadoop, "nn2", host, "-bootstrapStandby").await?);
+            let own_id = "-Ddfs.ha.namenode.id=nn2";
+            hadoop.run(&["namenode", own_id, "-bootstrapStandby", "-nonInteractive"]).await?;
+            daemons.push(start_namenode(&hadoop, "nn2", host, jvm).await?);
         }
         daemons.extend(journalnodes);
         // With force, since nn2 may not run, and so cannot confirm that it is a standby.
@@ -175,16 +208,13 @@ async fn start_journalnodes(hadoop: &Hadoop, hosts: &[IpAddr]) -> anyhow::Result
     Ok(daemons)
 }
 
-/// `setup` is the option that creates the NameNode's storage.
 async fn start_namenode(
     hadoop: &Hadoop,
     id: &str,
     host: IpAddr,
-    setup: &str,
+    jvm: &str,
 ) -> anyhow::Result<Daemon> {
     let own_id = format!("-Ddfs.ha.namenode.id={id}");
-    hadoop.run(&["namenode", &own_id, setup, "-nonInteractive"]).await?;
-    let jvm = std::env::var("NAMENODE_OPTS").unwrap_or_else(|_| "-Xmx4g".into());
     let mut daemon =
         hadoop.spawn(id, hadoop.command().env("HADOOP_OPTS", jvm).args(["namenode", &own_id]))?;
     wait_for_port(&mut daemon, host, ports::RPC).await?;
@@ -192,5 +222,7 @@ async fn start_namenode(
 }
 
 async fn wait_for_port(daemon: &mut Daemon, host: IpAddr, port: u16) -> anyhow::Result<()> {
-    daemon.wait_until("its RPC port", |_| TcpStream::connect((host, port)).is_ok()).await
+    daemon
+        .wait_within("its RPC port", START_TIMEOUT, |_| TcpStream::connect((host, port)).is_ok())
+        .await
 }

@@ -34,6 +34,8 @@ pub struct Session {
     pub state_id: Option<i64>,
     /// Timeout of connecting and of each response.
     pub timeout: Duration,
+    /// The address from which it connects. By default, the kernel chooses.
+    pub source: Option<Ipv4Addr>,
     /// The retry count in the header of the context.
     context_retries: Option<i32>,
 }
@@ -49,6 +51,7 @@ impl Session {
             last_call_id: 0,
             state_id: Some(i64::MIN),
             timeout: Duration::from_secs(20),
+            source: None,
             context_retries: Some(-1),
         }
     }
@@ -83,6 +86,9 @@ pub struct Connection(rpc::Connection);
 impl Connection {
     /// Connects and sends the connection context.
     pub async fn open(session: &Session, server: SocketAddr) -> anyhow::Result<Self> {
+        if let Some(source) = session.source {
+            return Self::open_from(session, source, server).await;
+        }
         let stream =
             timeout(session.timeout, TcpStream::connect(server)).await.context("connecting")??;
         Self::over(session, stream).await

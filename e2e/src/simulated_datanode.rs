@@ -3,7 +3,7 @@
 //! Like Hadoop's, each has one call at a time to each server, and collects its new replicas
 //! meanwhile.
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use metafs_namespace::blocks::Block;
@@ -29,7 +29,7 @@ pub const PROTOCOL: &str = "org.apache.hadoop.hdfs.server.protocol.DatanodeProto
 
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Bytes of a storage. It never gets full.
+/// Bytes of a DataNode. It never gets full.
 const CAPACITY: u64 = 1 << 50;
 
 const FATAL_DISK_ERROR: u32 = 3;
@@ -104,7 +104,7 @@ impl Reporter {
         .await?;
         let registration = DatanodeRegistrationProto {
             datanode_id: DatanodeIdProto {
-                ip_addr: "127.0.0.1".into(),
+                ip_addr: reporter.session.source.unwrap_or(Ipv4Addr::LOCALHOST).to_string(),
                 host_name: host_name.into(),
                 datanode_uuid: format!("datanode-{number}"),
                 xfer_port: 9866 + number,
@@ -185,9 +185,10 @@ impl Reporter {
     }
 
     pub async fn send_heartbeat(&mut self) -> anyhow::Result<()> {
+        let bytes = CAPACITY / self.disks().max(1) as u64;
         let report = |storage| StorageReportProto {
-            capacity: Some(CAPACITY),
-            remaining: Some(CAPACITY),
+            capacity: Some(bytes),
+            remaining: Some(bytes),
             storage: Some(storage),
             ..Default::default()
         };

@@ -34,7 +34,7 @@ const SETTINGS: &[(&str, &str)] = &[
 
 /// The heap has so many bytes for each file, and [`BASE_HEAP`] more. With less, collections
 /// would slow the start.
-const HEAP_PER_FILE: u64 = 700;
+pub const HEAP_PER_FILE: u64 = 700;
 const BASE_HEAP: u64 = 512 << 20;
 
 /// It ends when this is dropped.

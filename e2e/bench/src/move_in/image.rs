@@ -25,10 +25,10 @@ const IDS_PER_INODE: u64 = 64;
 const IDS_PER_BLOCK: u64 = 5;
 
 /// That of Hadoop 3.5.
-const LAYOUT: i32 = -67;
+pub const LAYOUT: i32 = -67;
 const NAMESPACE_ID: u32 = 1234;
-const TXID: u64 = 1 << 32;
-const CREATED_MS: u64 = 1_700_000_000_000;
+pub const TXID: u64 = 1 << 32;
+pub const CREATED_MS: u64 = 1_700_000_000_000;
 const BLOCK_SIZE: u64 = 128 << 20;
 
 pub fn block(file: u64) -> Block {
@@ -43,6 +43,14 @@ fn id(number: u64) -> u64 {
 
 /// Writes the directory `root`.
 pub fn write(root: &Path, files: u64) -> anyhow::Result<()> {
+    write_with(root, |out| Layout::new(files).write(out))
+}
+
+/// Writes the directory `root`, with the image that `fill` writes.
+pub fn write_with(
+    root: &Path,
+    fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> anyhow::Result<()> {
     let version = Version {
         namespace_id: NAMESPACE_ID,
         cluster_id: "CID-benchmark".into(),
@@ -51,10 +59,37 @@ pub fn write(root: &Path, files: u64) -> anyhow::Result<()> {
         layout: LAYOUT,
     };
     let directory = NewDirectory::create(root, &version)?;
-    let (image, ()) =
-        directory.write_image(TXID, |out| anyhow::Ok(Layout::new(files).write(out)?))?;
+    let (image, ()) = directory.write_image(TXID, |out| anyhow::Ok(fill(out)?))?;
     directory.mark_verified(&image)?;
     Ok(new_directory::release(root)?)
+}
+
+pub fn directory_body() -> Body {
+    Body::Directory(Directory {
+        quota: None,
+        space_quota: None,
+        type_quotas: vec![],
+        storage_policy: 0,
+    })
+}
+
+pub fn file_body(file: u64, atime: i64) -> Body {
+    let Block { id, generation_stamp: stamp, length } = block(file);
+    Body::File(File {
+        replication: 3,
+        atime,
+        block_size: BLOCK_SIZE,
+        blocks: vec![image::Block { id, stamp, length }],
+        holder: None,
+        storage_policy: 0,
+        is_striped: false,
+    })
+}
+
+/// The counters of an image with so many files.
+pub fn info(files: u64) -> Info {
+    let Block { id: last_block, generation_stamp: last_stamp, .. } = block(files);
+    Info { namespace_id: NAMESPACE_ID, txid: TXID, last_block, last_stamp, ..Info::default() }
 }
 
 struct Layout {
@@ -101,24 +136,13 @@ impl Layout {
                 writer.entries(id(partition), &Vec::from_iter(files))?;
             }
         }
-        let Block { id: last_block, generation_stamp: last_stamp, .. } = block(self.tree.files());
-        let (namespace_id, txid) = (NAMESPACE_ID, TXID);
-        let info = Info { namespace_id, txid, last_block, last_stamp, ..Info::default() };
-        writer.finish(&info, &[]).map(drop)
+        writer.finish(&info(self.tree.files()), &[]).map(drop)
     }
 
     /// The names of a directory sort like their numbers.
     fn inode(&self, number: u64) -> Inode {
         let mtime = (CREATED_MS + 1000 * number + scatter(6, number) % 1000).cast_signed();
-        let directory = |name: String| {
-            let own = Directory {
-                quota: None,
-                space_quota: None,
-                type_quotas: vec![],
-                storage_policy: 0,
-            };
-            (name.into_bytes(), 0o755, Body::Directory(own))
-        };
+        let directory = |name: String| (name.into_bytes(), 0o755, directory_body());
         let place = number.checked_sub(self.first_partition);
         let place =
             place.map(|at| (at / (1 + FILES_PER_DIRECTORY), at % (1 + FILES_PER_DIRECTORY)));
@@ -130,17 +154,7 @@ impl Layout {
             (_, Some((partition, at))) => {
                 let (file, mut name) = (partition * FILES_PER_DIRECTORY + at - 1, Vec::new());
                 self.tree.put_name(file, &mut name);
-                let Block { id, generation_stamp: stamp, length } = block(file);
-                let own = File {
-                    replication: 3,
-                    atime: mtime,
-                    block_size: BLOCK_SIZE,
-                    blocks: vec![image::Block { id, stamp, length }],
-                    holder: None,
-                    storage_policy: 0,
-                    is_striped: false,
-                };
-                (name, 0o644, Body::File(own))
+                (name, 0o644, file_body(file, mtime))
             }
         };
         let table = place.map_or(0, |(partition, _)| partition / PARTITIONS_PER_TABLE);

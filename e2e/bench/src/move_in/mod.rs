@@ -6,10 +6,10 @@
 //! - `pair` is a NameNode and the cluster that follows it, with their simulated DataNodes.
 
 mod following;
-mod hdfs;
-mod image;
+pub(crate) mod hdfs;
+pub(crate) mod image;
 mod import;
-mod pair;
+pub(crate) mod pair;
 mod pause;
 
 use std::num::NonZeroUsize;
@@ -80,7 +80,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
     }
     std::fs::create_dir_all(&args.data_dir)?;
     println!("{}", Conditions::now(args.quick).heading("a move from a NameNode"));
-    println!("| measurement | metafs | compared with | ratio | goal |\n|---|--:|--:|--:|---|");
+    print_header();
     let (mut failures, mut tenth) = (0, Vec::new());
     let mut report = |result: anyhow::Result<()>| {
         if let Err(error) = result {
@@ -138,12 +138,16 @@ async fn measure_image(
 
 /// What a ratio should be.
 #[derive(Clone, Copy)]
-enum Goal {
+pub(crate) enum Goal {
     AtMost(f64),
     AtLeast(f64),
 }
 
-fn print_ratio(what: &str, own: f64, other: f64, unit: &str, goal: Goal) {
+pub(crate) fn print_header() {
+    println!("| measurement | metafs | compared with | ratio | goal |\n|---|--:|--:|--:|---|");
+}
+
+pub(crate) fn print_ratio(what: &str, own: f64, other: f64, unit: &str, goal: Goal) {
     let ratio = own / other;
     let (words, limit, is_reached) = match goal {
         Goal::AtMost(limit) => ("at most", limit, ratio <= limit),

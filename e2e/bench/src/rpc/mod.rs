@@ -60,6 +60,8 @@ pub enum Command {
     Scale(crate::scale::Args),
     /// Takes three large servers with a slow disk through a failover, restarts and a dead rack.
     Soak(crate::scale::campaign::Args),
+    /// Compares the loads of a large cluster: many files, a slow disk, many DataNodes, observers.
+    Growth(crate::growth::Args),
     /// Times an ordinary user's removal of large trees.
     Removal(removal::Args),
     /// Compares directory snapshots: their creation, diffs, deletion, and writes below them.
@@ -119,6 +121,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
         Command::Namenode(args) => namenode::serve(args).await,
         Command::Scale(args) => crate::scale::run(args).await,
         Command::Soak(args) => crate::scale::campaign::run(args).await,
+        Command::Growth(args) => crate::growth::run(args).await,
         Command::Removal(args) => removal::run(args).await,
         Command::Snapshots(args) => snapshots::run(args).await,
         Command::MoveIn(args) => crate::move_in::run(args).await,

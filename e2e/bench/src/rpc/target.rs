@@ -122,7 +122,7 @@ impl Target {
             .with_context(|| format!("cannot create {}", base.display()))?;
         let mut target = match system {
             System::NameNode | System::NameNodeFine => {
-                start_namenode(system, setup, kerberos, base).await
+                start_namenode(system, setup, kerberos, base, namenode::Options::default()).await
             }
             System::Metafs | System::Baseline => start_metafs(system, setup, kerberos, base).await,
             System::MetafsOpen => start_metafs(system, setup, None, base).await,
@@ -154,11 +154,7 @@ impl Target {
                 ensure!(dir.path().join(AUDIT_LOG).metadata()?.len() > 0, "the audit log is empty");
             }
             Running::Metafs(cluster) => {
-                let (_, text) = cluster.server(cluster.leader().await?).health("/metrics").await?;
-                let counts = text.lines().filter(|line| line.starts_with("metafs_log_dropped"));
-                for count in counts.filter(|line| !line.ends_with(" 0")) {
-                    eprintln!("WARNING: the audit log is incomplete: {count}");
-                }
+                warn_of_dropped_lines(cluster.server(cluster.leader().await?)).await?;
             }
         }
         Ok(())
@@ -221,12 +217,23 @@ impl Target {
     }
 }
 
+pub async fn warn_of_dropped_lines(server: &Server) -> anyhow::Result<()> {
+    let (_, text) = server.health("/metrics").await?;
+    let counts = text.lines().filter(|line| line.starts_with("metafs_log_dropped"));
+    for count in counts.filter(|line| !line.ends_with(" 0")) {
+        eprintln!("WARNING: the audit log is incomplete: {count}");
+    }
+    Ok(())
+}
+
 /// The used heap of a JVM after a garbage collection, in MiB.
 pub async fn live_heap(pid: u32) -> anyhow::Result<f64> {
     jcmd(pid, "GC.run").await?;
     let text = jcmd(pid, "GC.heap_info").await?;
-    let used = text.split("used ").nth(1).and_then(|rest| rest.split('K').next());
-    let kib: f64 = used.with_context(|| text.clone())?.parse().context("GC.heap_info")?;
+    // The parallel collector has a line for each generation.
+    let used = text.split("K, used ").skip(1).filter_map(|rest| rest.split('K').next());
+    let kib = used.map(str::parse::<f64>).sum::<Result<f64, _>>().context("GC.heap_info")?;
+    ensure!(kib > 0.0, "GC.heap_info shows no heap: {text}");
     Ok(kib / 1024.0)
 }
 
@@ -247,11 +254,13 @@ fn security_options(kerberos: &Kerberos) -> security::Options {
     security::Options { protection: kerberos.protection.name().into(), ..Default::default() }
 }
 
-async fn start_namenode(
+/// Registers no DataNodes. `more` has the options that `setup` does not decide.
+pub async fn start_namenode(
     system: System,
     setup: Setup,
     kerberos: Option<Kerberos>,
     base: &Path,
+    mut more: namenode::Options,
 ) -> anyhow::Result<Target> {
     let lock = match system {
         System::NameNodeFine => "FineGrainedFSNamesystemLock",
@@ -259,14 +268,15 @@ async fn start_namenode(
     };
     let lock = format!("org.apache.hadoop.hdfs.server.namenode.fgl.{lock}");
     let mut site = setup.namenode_settings();
+    site.append(&mut more.site);
     site.push(("dfs.namenode.lock.model.provider.class".to_owned(), lock.clone()));
     let dir = TempDir::with_prefix_in("namenode-", base)?;
     let options = namenode::Options {
         observer: setup == Setup::Observer,
-        network: None,
         site,
         audit_log: (setup == Setup::Production).then(|| dir.path().join(AUDIT_LOG)),
         security: kerberos.as_ref().map(security_options),
+        ..more
     };
     let namenode = NameNode::start(dir.path(), options).await?;
     let (active, observer) = (namenode.rpc_address(), namenode.observer_address());
@@ -282,12 +292,7 @@ async fn start_namenode(
     Ok(Target { system, setup, datanodes, active, observer, processes, running, kerberos })
 }
 
-async fn start_metafs(
-    system: System,
-    setup: Setup,
-    kerberos: Option<Kerberos>,
-    base: &Path,
-) -> anyhow::Result<Target> {
+pub fn metafs_options(system: System, setup: Setup, base: &Path) -> anyhow::Result<Options> {
     let programs = match (system, std::env::var_os("METAFS_BASELINE_DIR")) {
         (System::Baseline, Some(directory)) => Programs::In(directory.into()),
         (System::Baseline, None) => bail!("METAFS_BASELINE_DIR is not set"),
@@ -299,22 +304,31 @@ async fn start_metafs(
         audit_log: setup == Setup::Production,
         ..Settings::default()
     };
-    let options = Options {
+    Ok(Options {
         programs,
         timings: Timings::PRODUCTION,
         log_filter: "info".into(),
-        settings: settings.clone(),
+        settings,
         base_dir: Some(base.to_owned()),
-        security: kerberos.as_ref().map(security_options),
         ..Options::default()
-    };
+    })
+}
+
+async fn start_metafs(
+    system: System,
+    setup: Setup,
+    kerberos: Option<Kerberos>,
+    base: &Path,
+) -> anyhow::Result<Target> {
+    let security = kerberos.as_ref().map(security_options);
+    let options = Options { security, ..metafs_options(system, setup, base)? };
     let cluster = Cluster::formed(options).await.context("the cluster does not start")?;
     let leader = cluster.leader().await?;
     let mut observer = None;
     if setup == Setup::Observer {
         let follower = cluster.server(cluster.follower().await?);
         let observers = [follower.name()].into();
-        let settings = Settings { generation: 2, observers, ..settings };
+        let settings = Settings { generation: 2, observers, ..cluster.settings().clone() };
         cluster.server(leader).admin().put_settings(&settings).await?;
         eventually("the observer", TIMEOUT, async || {
             Ok((follower.status().await?.role == Role::Observer).then_some(()))

@@ -1,5 +1,6 @@
 //! The rows of a user who floods the server, and of another user meanwhile.
 
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use metafs_e2e::flood::{self, Flood, Plan, mkdirs_request};
@@ -16,7 +17,7 @@ use crate::rpc::warehouse::USERS;
 const FLOODS: [(usize, usize); 2] = [(200, 4), (1000, 8)];
 
 /// The directory of the other user.
-const HOME: &str = "/neighbour";
+pub const HOME: &str = "/neighbour";
 
 /// Pause of the other user after each pair of calls.
 const PAUSE: Duration = Duration::from_millis(20);
@@ -42,10 +43,10 @@ impl Turn<'_> {
         flood.wait_until_served().await?;
         // FairCallQueue also needs time to find the heavy user.
         let (warm_up, duration) = self.times(self.scale.warm_up / 2);
-        self.call_as_neighbour(warm_up).await?;
+        call_as_neighbour(target.active, warm_up).await?;
 
         let (start, before, cpu_before) = (Instant::now(), flood.stats(), idle::cpu_us(&pids)?);
-        let latencies = self.call_as_neighbour(duration).await?;
+        let latencies = call_as_neighbour(target.active, duration).await?;
         let listings = (flood.stats().listings - before.listings) as f64;
         let rate = Sample {
             server_cpu_us: Some((idle::cpu_us(&pids)? - cpu_before) as f64 / listings.max(1.0)),
@@ -75,26 +76,29 @@ impl Turn<'_> {
         }
         Ok(())
     }
+}
 
-    /// Returns the latencies of the reads and of the writes, in microseconds.
-    async fn call_as_neighbour(&self, duration: Duration) -> anyhow::Result<[Vec<u32>; 2]> {
-        let session = &mut Session::new(USERS[0]);
-        let mut connection = Connection::open(session, self.target.active).await?;
-        let status = GetFileInfoRequestProto { src: HOME.to_owned() };
-        // The first call also waits until the server has accepted the connection.
+/// Returns the latencies of the reads and of the writes, in microseconds.
+pub async fn call_as_neighbour(
+    active: SocketAddr,
+    duration: Duration,
+) -> anyhow::Result<[Vec<u32>; 2]> {
+    let session = &mut Session::new(USERS[0]);
+    let mut connection = Connection::open(session, active).await?;
+    let status = GetFileInfoRequestProto { src: HOME.to_owned() };
+    // The first call also waits until the server has accepted the connection.
+    connection.call::<()>(session, "getFileInfo", &status).await??;
+    let since = |start: Instant| u32::try_from(start.elapsed().as_micros());
+    let (mut reads, mut writes, end) = (Vec::new(), Vec::new(), Instant::now() + duration);
+    while Instant::now() < end {
+        tokio::time::sleep(PAUSE).await;
+        let mkdirs = mkdirs_request(format!("{HOME}/{}", uuid::Uuid::new_v4()));
+        let start = Instant::now();
         connection.call::<()>(session, "getFileInfo", &status).await??;
-        let since = |start: Instant| u32::try_from(start.elapsed().as_micros());
-        let (mut reads, mut writes, end) = (Vec::new(), Vec::new(), Instant::now() + duration);
-        while Instant::now() < end {
-            tokio::time::sleep(PAUSE).await;
-            let mkdirs = mkdirs_request(format!("{HOME}/{}", uuid::Uuid::new_v4()));
-            let start = Instant::now();
-            connection.call::<()>(session, "getFileInfo", &status).await??;
-            reads.push(since(start)?);
-            let start = Instant::now();
-            connection.call::<()>(session, "mkdirs", &mkdirs).await??;
-            writes.push(since(start)?);
-        }
-        Ok([reads, writes])
+        reads.push(since(start)?);
+        let start = Instant::now();
+        connection.call::<()>(session, "mkdirs", &mkdirs).await??;
+        writes.push(since(start)?);
     }
+    Ok([reads, writes])
 }

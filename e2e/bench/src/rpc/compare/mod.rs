@@ -4,7 +4,7 @@
 
 mod args;
 mod engines;
-mod flood;
+pub(crate) mod flood;
 mod groups;
 
 use std::path::PathBuf;

@@ -3,7 +3,7 @@
 //! The systems run side by side, and take turns in each measurement.
 
 mod calls;
-mod table;
+pub(crate) mod table;
 mod tree;
 mod waits;
 

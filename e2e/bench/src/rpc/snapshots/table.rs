@@ -19,6 +19,11 @@ impl Table {
             cells.entry(system).or_default().push(value);
         }
     }
+
+    pub fn median(&self, row: &str, system: System) -> Option<f64> {
+        let (_, cells) = self.rows.iter().find(|(name, _)| name == row)?;
+        cells.get(&system).map(|all| median(all))
+    }
 }
 
 impl fmt::Display for Table {
@@ -32,7 +37,11 @@ impl fmt::Display for Table {
         for (name, cells) in &self.rows {
             write!(f, "| {name} |")?;
             for system in &systems {
-                write!(f, " {} |", cells.get(system).map_or_else(String::new, |all| median(all)))?;
+                write!(
+                    f,
+                    " {} |",
+                    cells.get(system).map_or_else(String::new, |all| cell(median(all)))
+                )?;
             }
             writeln!(f)?;
         }
@@ -40,9 +49,12 @@ impl fmt::Display for Table {
     }
 }
 
-fn median(values: &[f64]) -> String {
+fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
-    let value = (sorted[(sorted.len() - 1) / 2] + sorted[sorted.len() / 2]) / 2.0;
+    (sorted[(sorted.len() - 1) / 2] + sorted[sorted.len() / 2]) / 2.0
+}
+
+fn cell(value: f64) -> String {
     format!("{value:.*}", if value < 100.0 { 2 } else { 0 })
 }

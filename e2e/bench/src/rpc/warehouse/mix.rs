@@ -49,6 +49,11 @@ impl Mix {
         }
     }
 
+    /// See [`Reader::skewed`].
+    pub fn skewed(self, is_skewed: bool) -> Self {
+        Self { readers: self.readers.map(|reader| reader.skewed(is_skewed)), ..self }
+    }
+
     /// Returns `None` if this call is a write.
     fn reader(&self, number: u64) -> Option<&Reader> {
         let [locations, status, listing] = &self.readers;

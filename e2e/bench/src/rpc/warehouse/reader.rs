@@ -29,6 +29,7 @@ pub struct Reader {
     /// Decides the user and the files.
     client: u64,
     method: Rc<Method>,
+    is_skewed: bool,
 }
 
 impl Reader {
@@ -38,11 +39,19 @@ impl Reader {
             Read::Locations => "getBlockLocations",
             Read::Listing | Read::LocatedListing => "getListing",
         };
-        Self { tree, read, client, method: Rc::new(Method::new(name, &())) }
+        Self { tree, read, client, method: Rc::new(Method::new(name, &())), is_skewed: false }
+    }
+
+    /// If skewed, nine reads in ten go to one directory in a hundred.
+    pub fn skewed(self, is_skewed: bool) -> Self {
+        Self { is_skewed, ..self }
     }
 
     fn file(&self, number: u64) -> u64 {
-        scatter(self.client, number) % self.tree.files()
+        let random = scatter(self.client, number);
+        let (file, width) = (random % self.tree.files(), self.tree.width);
+        let is_hot = self.is_skewed && !(random >> 40).is_multiple_of(10);
+        if is_hot { file - file % (100 * width) + file % width } else { file }
     }
 
     /// Appends the request for a page of a file's directory.
@@ -69,7 +78,7 @@ impl OperationSource for Reader {
             }
             Read::Listing | Read::LocatedListing => self.put_listing(file, b"", request),
         }
-        Some((Rc::clone(&self.method), Destination::Active))
+        Some((Rc::clone(&self.method), Destination::Observer))
     }
 
     fn next_call(
@@ -101,6 +110,6 @@ impl OperationSource for Reader {
         }
         let name = find_nested(last.context("the listing is empty")?, &[2])?;
         self.put_listing(self.file(number), name, request);
-        Ok(Some((Rc::clone(&self.method), Destination::Active)))
+        Ok(Some((Rc::clone(&self.method), Destination::Observer)))
     }
 }
