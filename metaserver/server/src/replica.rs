@@ -109,15 +109,52 @@ impl Replica {
             && self.store.check_readable(command).is_err()
     }
 
-    /// Runs `query` on the applied state.
+    /// Whether to call [`Self::read_ahead`] before `command` is proposed.
+    pub fn should_read_ahead(&self, command: &Command) -> bool {
+        matches!(self.raft_role(), RaftRole::Leader { .. }) && self.store.should_read_ahead(command)
+    }
+
+    /// See [`Store::read_ahead`].
+    pub fn read_ahead(&self, command: &Command) {
+        self.store.read_ahead(command);
+    }
+
+    /// Runs `query` on the state that is applied at its start.
     ///
-    /// It must be short and must not wait, because it blocks the state machine. It must not call
-    /// `view` again.
+    /// It may block the task for the disk, so the caller must hold no lock that others need.
     pub fn view<T>(
         &self,
         query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
     ) -> Result<T, RowsError> {
-        let result = self.store.read(|rows| View::new(rows).map(|view| query(&view)));
+        self.checked(self.store.read(|rows| View::new(rows).map(|view| query(&view))))
+    }
+
+    /// Like [`Self::view`], with [`Store::read_uncached`].
+    pub fn view_uncached<T>(
+        &self,
+        query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
+    ) -> Result<T, RowsError> {
+        self.checked(self.store.read_uncached(|rows| View::new(rows).map(|view| query(&view))))
+    }
+
+    /// Like [`Self::view`], with [`Store::try_read`]. `None`: the query needs the disk.
+    pub fn try_view<T>(
+        &self,
+        query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
+    ) -> Option<Result<T, RowsError>> {
+        let result = self.store.try_read(|rows| View::new(rows).map(|view| query(&view)))?;
+        Some(self.checked(result))
+    }
+
+    /// Like [`Self::view`], but cheaper if the rows are in memory. Otherwise `query` runs twice.
+    pub fn quick_view<T>(
+        &self,
+        query: impl for<'v> Fn(&View<'v, dyn Rows + 'v>) -> T,
+    ) -> Result<T, RowsError> {
+        self.try_view(&query).unwrap_or_else(|| self.view(&query))
+    }
+
+    fn checked<T>(&self, result: Result<T, RowsError>) -> Result<T, RowsError> {
         result.inspect_err(|e| self.fatal.set(FatalReason::Read(e.to_string())))
     }
 
@@ -147,7 +184,7 @@ impl Replica {
 
     /// See [`Datanodes::restrictions`].
     pub fn restrictions(&self, datanodes: &Datanodes) -> Result<Restrictions, RowsError> {
-        self.view(|view| datanodes.restrictions(view, Instant::now()))?
+        self.quick_view(|view| datanodes.restrictions(view, Instant::now()))?
     }
 
     /// Why even the leader is a standby, as far as this replica has applied the log.

@@ -2,8 +2,8 @@
 //!
 //! Use it only as a dev-dependency, so that no program contains it.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use async_trait::async_trait;
@@ -14,7 +14,7 @@ use metafs_datanodes::Datanodes;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::security::{Keyring, Security, housekeeping};
 use metafs_frontend::{
-    Backend, CommittedView, Freshness, HaError, HaService, Role, SafeMode, Space,
+    Backend, CommittedView, Freshness, HaError, HaService, Reach, Role, SafeMode, Space,
 };
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
@@ -24,7 +24,7 @@ use metafs_namespace::{
     Batch, CallId, Caller, Command, ErrorKind, Failure, Format, FsError, MemoryRows, Mutation, Op,
     Reply, Restrictions, Rows, RowsError, Settings, View,
 };
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 
 /// A server without Raft. It is active unless a test changes its state.
 #[derive(Default)]
@@ -40,6 +40,8 @@ pub struct MemoryBackend {
     queries: AtomicU64,
     /// Locked for writing while queries are paused.
     query_pause: tokio::sync::RwLock<()>,
+    /// See [`Self::hold_next_query`].
+    disk: Mutex<Option<mpsc::Receiver<()>>>,
     datanodes: Arc<Datanodes>,
     last_access: RwLock<Option<String>>,
     pub security: Security,
@@ -107,6 +109,14 @@ impl MemoryBackend {
         self.query_pause.blocking_write()
     }
 
+    /// Lets the next query need the disk, which blocks it until the result is dropped. A `send`
+    /// returns when the query is blocked.
+    pub fn hold_next_query(&self) -> mpsc::SyncSender<()> {
+        let (sender, receiver) = mpsc::sync_channel(0);
+        *self.disk.lock() = Some(receiver);
+        sender
+    }
+
     /// Applies an operation, whatever the HA state.
     ///
     /// # Errors
@@ -158,7 +168,7 @@ impl MemoryBackend {
         &self,
         read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
     ) -> Option<T> {
-        <dyn Backend>::peek(self, read)
+        <dyn Backend>::applied_once(self, read).ok()
     }
 }
 
@@ -180,8 +190,18 @@ impl Backend for MemoryBackend {
         }))
     }
 
-    fn visit(&self, read: &mut dyn FnMut(&CommittedView<'_>)) -> Result<(), RowsError> {
-        View::new(&*self.rows.read() as &dyn Rows).map(|view| read(&view))
+    fn visit(
+        &self,
+        reach: Reach,
+        read: &mut dyn FnMut(&CommittedView<'_>),
+    ) -> Option<Result<(), RowsError>> {
+        if reach != Reach::Memory {
+            let disk = self.disk.lock().take();
+            disk.into_iter().flatten().for_each(drop);
+        } else if self.disk.lock().is_some() {
+            return None;
+        }
+        Some(View::new(&*self.rows.read() as &dyn Rows).map(|view| read(&view)))
     }
 
     async fn mutate(

@@ -79,7 +79,7 @@ pub async fn password(
     check_not_following(backend)?;
     let identifier = Identifier::decode(identifier)?;
     let lag = backend.catch_up(Freshness::Relayed).await.err();
-    look_up(backend, &identifier).map_err(|error| lag.unwrap_or(error))
+    look_up(backend, &identifier).await.map_err(|error| lag.unwrap_or(error))
 }
 
 /// The token is one of HDFS as long as the cluster follows that. After InvalidToken, its client
@@ -90,8 +90,11 @@ fn check_not_following(backend: &dyn Backend) -> Result<(), FsError> {
 }
 
 /// Like [`password`], in the applied state.
-fn look_up(backend: &dyn Backend, identifier: &Identifier) -> Result<(Identity, Vec<u8>), FsError> {
-    let Signed { identifier, password, expires_ms } = sign_again(backend, identifier)?;
+async fn look_up(
+    backend: &dyn Backend,
+    identifier: &Identifier,
+) -> Result<(Identity, Vec<u8>), FsError> {
+    let Signed { identifier, password, expires_ms } = sign_again(backend, identifier).await?;
     let unknown = "can't be found in cache: it has expired, or was cancelled";
     if expires_ms.ok_or_else(|| invalid(&identifier, unknown))? < backend.time_ms() {
         return Err(invalid(&identifier, "has expired"));
@@ -109,7 +112,7 @@ pub async fn verify(backend: &dyn Backend, token: &Token) -> Result<Identity, Fs
     check_not_following(backend)?;
     let identifier = Identifier::decode(&token.identifier)?;
     backend.catch_up(Freshness::Relayed).await?;
-    let (identity, password) = look_up(backend, &identifier)?;
+    let (identity, password) = look_up(backend, &identifier).await?;
     if !same_mac(&password, &token.password) {
         return Err(invalid(&identifier, "has a wrong password"));
     }
@@ -180,7 +183,7 @@ struct Signed {
 }
 
 /// Computes the right password. The row of a token says whether a key of HDFS has signed it.
-fn sign_again(backend: &dyn Backend, identifier: &Identifier) -> Result<Signed, FsError> {
+async fn sign_again(backend: &dyn Backend, identifier: &Identifier) -> Result<Signed, FsError> {
     if !backend.security().is_on() {
         return Err(invalid(identifier, "is of no use: this cluster does not authenticate"));
     }
@@ -188,7 +191,7 @@ fn sign_again(backend: &dyn Backend, identifier: &Identifier) -> Result<Signed, 
         return Err(invalid(identifier, "has expired: its maximum lifetime has ended"));
     }
     let (keys, bytes) = (keys(backend)?, identifier.encode());
-    let stored = backend.applied(|view| Ok(tokens::find(view.rows(), &id_of(&bytes))?))?;
+    let stored = backend.fetch(|view| Ok(tokens::find(view.rows(), &id_of(&bytes))?)).await?;
     let no_key = || {
         let problem = "can't be found in cache: it was cancelled, or this cluster lacks its key";
         invalid(identifier, problem)
@@ -228,7 +231,7 @@ async fn genuine(
 ) -> Result<Identifier, FsError> {
     let identifier = Identifier::decode(&token.identifier)?;
     backend.catch_up(Freshness::Linearizable).await?;
-    let Signed { identifier, password, .. } = sign_again(backend, &identifier)?;
+    let Signed { identifier, password, .. } = sign_again(backend, &identifier).await?;
     if !same_mac(&password, &token.password) {
         let user = &caller.user;
         return Err(denied(format!("{user} has sent a token ({identifier}) with wrong password")));

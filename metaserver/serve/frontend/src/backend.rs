@@ -5,6 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use futures::future::BoxFuture;
 use metafs_datanodes::Datanodes;
+use metafs_load::disk;
 use metafs_namespace::blocks::{Block, BlockPool};
 use metafs_namespace::events::log::EventPage;
 use metafs_namespace::tokens::TokenOp;
@@ -44,6 +45,16 @@ pub enum Freshness {
     AtLeast(Option<i64>),
 }
 
+/// Where a query may read rows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    Memory,
+    /// The task may block.
+    Disk,
+    /// Likewise, but the rows push no others out of the caches.
+    DiskUncached,
+}
+
 /// Gives a frontend access to the replicated namespace.
 ///
 /// An error of kind Standby makes the client try the next server. Retriable makes it wait and
@@ -67,9 +78,15 @@ pub trait Backend: HaService + 'static {
 
     /// Calls `read` once with the state that this server has applied.
     ///
+    /// `None`: a row is beyond `reach`, and what `read` has found is invalid.
+    ///
     /// # Errors
     /// The storage has failed.
-    fn visit(&self, read: &mut dyn FnMut(&CommittedView<'_>)) -> Result<(), RowsError>;
+    fn visit(
+        &self,
+        reach: Reach,
+        read: &mut dyn FnMut(&CommittedView<'_>),
+    ) -> Option<Result<(), RowsError>>;
 
     /// Replicates and applies `mutation`.
     ///
@@ -118,7 +135,7 @@ pub trait Backend: HaService + 'static {
     /// Returns the applied events from the txid `from` on. The caller catches up first.
     ///
     /// The page ends with the command that reaches `limit` events, or earlier if they are large.
-    /// With a limit of 0, it only tells the newest txid.
+    /// With a limit of 0, it only tells the newest txid. It may block for the disk.
     ///
     /// # Errors
     /// Unsupported while the setting `events` is off; Retriable if the storage fails.
@@ -177,23 +194,46 @@ pub trait Backend: HaService + 'static {
     async fn change_tokens(&self, op: TokenOp) -> Result<Reply, FsError>;
 }
 
+/// A query first runs in memory. If it lacks a row there, it gets an error, and runs again with the
+/// disk. So it must be safe to repeat.
 impl dyn Backend {
     /// Runs `read` on committed state of the given freshness.
     ///
     /// # Errors
     /// The error of `read`; Standby or Retriable when this server cannot answer.
-    pub async fn query<T>(
+    pub fn query<T>(
         &self,
         freshness: Freshness,
-        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+        read: impl Fn(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> impl Future<Output = Result<T, FsError>> {
+        self.query_with(Reach::Disk, freshness, read)
+    }
+
+    /// Like a linearizable `query`, for a step through many rows that are read only once.
+    ///
+    /// # Errors
+    /// As `query`.
+    pub fn query_uncached<T>(
+        &self,
+        read: impl Fn(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> impl Future<Output = Result<T, FsError>> {
+        self.query_with(Reach::DiskUncached, Freshness::Linearizable, read)
+    }
+
+    async fn query_with<T>(
+        &self,
+        reach: Reach,
+        freshness: Freshness,
+        read: impl Fn(&CommittedView<'_>) -> Result<T, Failure>,
     ) -> Result<T, FsError> {
         if let Some(barrier) = self.read_barrier(freshness) {
             barrier.await?;
         }
-        self.applied(|view| {
+        self.fetch_with(reach, move |view| {
             view.check_readable()?;
             read(view)
         })
+        .await
     }
 
     /// Waits until the applied state has this freshness.
@@ -208,28 +248,74 @@ impl dyn Backend {
     ///
     /// # Errors
     /// The error of `read`; Retriable if the storage fails.
+    pub fn fetch<T>(
+        &self,
+        read: impl Fn(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> impl Future<Output = Result<T, FsError>> {
+        self.fetch_with(Reach::Disk, read)
+    }
+
+    async fn fetch_with<T>(
+        &self,
+        reach: Reach,
+        read: impl Fn(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Result<T, FsError> {
+        if let Some(result) = self.attempt(Reach::Memory, &read) {
+            return result.map_err(client_error);
+        }
+        disk::read(move || self.read_once(reach, read)).await.map_err(client_error)
+    }
+
+    /// Like `fetch`, for rows that are almost always in memory: those of the whole cluster, and
+    /// those that the call has just used. Otherwise it blocks the task, without a slot of [`disk`].
+    ///
+    /// # Errors
+    /// As `fetch`.
     pub fn applied<T>(
+        &self,
+        read: impl Fn(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Result<T, FsError> {
+        match self.attempt(Reach::Memory, &read) {
+            Some(result) => result.map_err(client_error),
+            None => self.applied_once(read),
+        }
+    }
+
+    /// Like `applied`, for a query that cannot be repeated. It costs more.
+    ///
+    /// # Errors
+    /// As `fetch`.
+    pub fn applied_once<T>(
         &self,
         read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
     ) -> Result<T, FsError> {
-        self.read_once(read).map_err(client_error)
+        self.read_once(Reach::Disk, read).map_err(client_error)
     }
 
     /// Like `applied`, for a caller that can do without the result.
-    pub fn peek<T>(
-        &self,
-        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
-    ) -> Option<T> {
-        self.read_once(read).ok()
+    pub fn peek<T>(&self, read: impl Fn(&CommittedView<'_>) -> Result<T, Failure>) -> Option<T> {
+        let in_memory = self.attempt(Reach::Memory, &read);
+        in_memory.or_else(|| self.attempt(Reach::Disk, read))?.ok()
     }
 
     fn read_once<T>(
         &self,
+        reach: Reach,
         read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        let (mut read, mut result) = (Some(read), None);
-        self.visit(&mut |view| result = read.take().map(|read| read(view)))?;
+        let result = self.attempt(reach, read);
         result.unwrap_or_else(|| Err(RowsError::Storage("the query did not run".into()).into()))
+    }
+
+    /// `None`: a row is beyond `reach`.
+    fn attempt<T>(
+        &self,
+        reach: Reach,
+        read: impl FnOnce(&CommittedView<'_>) -> Result<T, Failure>,
+    ) -> Option<Result<T, Failure>> {
+        let (mut read, mut result) = (Some(read), None);
+        let visited = self.visit(reach, &mut |view| result = read.take().map(|read| read(view)))?;
+        visited.map_or_else(|error| Some(Err(error.into())), |()| result)
     }
 }
 

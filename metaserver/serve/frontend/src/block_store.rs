@@ -126,7 +126,7 @@ pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<()
     };
     let (mut first_replica, mut was_evicted) = (None, last.tier.is_tiered());
     while backend.leader_term().is_some()
-        && let Some(stored) = backend.applied(find)?
+        && let Some(stored) = backend.fetch(find).await?
     {
         let now = Instant::now();
         // A block that has just become HOT may still lose the replicas that it has.
@@ -172,13 +172,13 @@ pub async fn prepare_truncate(
     path: &str,
     length: u64,
 ) -> Result<(), FsError> {
-    let cut = backend.peek(|view| {
+    let cut = backend.fetch(|view| {
         view.check_access(caller, path, Access::WRITE.bits())?;
         let found = view.find(caller, path)?.filter(|inode| inode.file_ref().snapshot.is_none());
         let Some(inode) = found else { return Ok(None) };
         Ok(view.inode_blocks(inode.id, length, 1)?.and_then(|mut file| file.blocks.pop()))
     });
-    match cut.flatten() {
+    match cut.await.ok().flatten() {
         Some((start, block))
             if start < length && (block.backed_up().is_none() || block.tier.is_tiered()) =>
         {

@@ -97,16 +97,17 @@ impl Catalog for LocalCatalog {
             self.catch_up().await?;
         }
         let datanode = find_datanode(&*self.backend, &question);
-        self.backend.applied(|view| {
+        let entry = self.backend.fetch(|view| {
             view.check_readable()?;
             Ok(Entry {
                 pool: view.block_pool()?.map(|pool| pool.pool_id).unwrap_or_default(),
                 eras: view.eras()?,
                 uploads: view.uploads_blocks()?,
                 block: view.block_by_id(question.block)?.map(|stored| stored.block),
-                datanode,
+                datanode: datanode.clone(),
             })
-        })
+        });
+        entry.await
     }
 }
 

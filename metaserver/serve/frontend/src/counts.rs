@@ -32,12 +32,15 @@ pub async fn query(
         let mut check = ListCheck::default();
         while check.cost < LIMIT {
             let step = |view: &CommittedView<'_>| {
-                let is_complete = view.check_listable(caller, path, &mut check, STEP)?;
-                is_complete.then(|| count(view, caller, path)).transpose()
+                let mut next = check.clone();
+                let is_complete = view.check_listable(caller, path, &mut next, STEP)?;
+                Ok((is_complete.then(|| count(view, caller, path)).transpose()?, next))
             };
-            if let Some(summary) = backend.query(freshness, step).await? {
+            let (summary, next) = backend.query(freshness, step).await?;
+            if let Some(summary) = summary {
                 return Ok(summary);
             }
+            check = next;
             tokio::task::yield_now().await;
         }
         Err(too_long(caller, path, "Count"))

@@ -34,7 +34,7 @@ mod superuser;
 pub mod undelete;
 pub mod walk;
 
-pub use backend::{Backend, CommittedView, Freshness, Space, client_error};
+pub use backend::{Backend, CommittedView, Freshness, Reach, Space, client_error};
 pub use datanodes::{check_reported, has_datanodes, is_corrupt, locate, storage_type};
 pub use favored::FavoredNodes;
 pub use ha::{HaError, HaService};

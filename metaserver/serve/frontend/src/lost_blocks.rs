@@ -26,9 +26,10 @@ pub struct LostBlocks {
 }
 
 impl LostBlocks {
-    pub fn new(backend: &dyn Backend, walk: Walk, includes_snapshots: bool) -> Self {
+    pub async fn new(backend: &dyn Backend, walk: Walk, includes_snapshots: bool) -> Self {
         let repeats = includes_snapshots || snapshots::is_below(walk.top());
-        Self { walk: walk.with_snapshots(repeats || may_concern_snapshots(backend)), repeats }
+        let has_snapshots = repeats || may_concern_snapshots(backend).await;
+        Self { walk: walk.with_snapshots(has_snapshots), repeats }
     }
 
     /// Returns the next files, which may be none; `None`: the list has ended.
@@ -52,7 +53,11 @@ impl LostBlocks {
                 }
             }
             if !self.repeats && entry.is_in_snapshot() {
-                blocks.retain(|block| !is_present(backend, block.id, self.walk.top()));
+                for block in std::mem::take(&mut blocks) {
+                    if !is_present(backend, block.id, self.walk.top()).await {
+                        blocks.push(block);
+                    }
+                }
             }
             if !blocks.is_empty() {
                 losses.push(Loss { path: entry.path, blocks });
@@ -63,19 +68,27 @@ impl LostBlocks {
 }
 
 /// Whether a file of the present tree below `top` has the block, with all bytes of the snapshots.
-fn is_present(backend: &dyn Backend, block: u64, top: &str) -> bool {
-    let found = backend.peek(|view| match view.block_by_id(block)? {
+async fn is_present(backend: &dyn Backend, block: u64, top: &str) -> bool {
+    let found = backend.fetch(|view| match view.block_by_id(block)? {
         Some(stored) if !stored.block.is_short() => Ok(view.path_of(stored.file)?),
         _ => Ok(None),
     });
-    found.flatten().is_some_and(|path| path::starts_with(&path, top))
+    found.await.ok().flatten().is_some_and(|path| path::starts_with(&path, top))
 }
 
 /// False if the leader knows that the present tree has all missing blocks. That saves a walk
 /// through each snapshot.
-fn may_concern_snapshots(backend: &dyn Backend) -> bool {
+async fn may_concern_snapshots(backend: &dyn Backend) -> bool {
     let (datanodes, missing) = (backend.datanodes(), backend.datanodes().first_missing());
-    datanodes.blocks_status().is_none_or(|status| status.missing > missing.len() as u64)
+    if datanodes.blocks_status().is_none_or(|status| status.missing > missing.len() as u64)
         || datanodes.is_checking(Instant::now())
-        || !missing.iter().all(|block| is_present(backend, *block, "/"))
+    {
+        return true;
+    }
+    for block in missing {
+        if !is_present(backend, block, "/").await {
+            return true;
+        }
+    }
+    false
 }

@@ -73,11 +73,11 @@ pub fn types_for(backend: &dyn Backend, policy: StoragePolicy) -> Types {
 ///
 /// # Errors
 /// If the server cannot read its namespace.
-pub fn types_of_file(backend: &dyn Backend, inode: u64) -> Result<Types, FsError> {
+pub async fn types_of_file(backend: &dyn Backend, inode: u64) -> Result<Types, FsError> {
     if !backend.datanodes().has_storage_types() {
         return Ok(Types::default());
     }
-    Ok(types_for(backend, backend.applied(|view| Ok(view.policy_of(inode)?))?))
+    Ok(types_for(backend, backend.fetch(|view| Ok(view.policy_of(inode)?)).await?))
 }
 
 /// The storage types that HDFS lists for a policy: those for its replicas, and the fallbacks for

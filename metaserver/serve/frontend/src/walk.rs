@@ -12,7 +12,7 @@ use metafs_namespace::reply::FileStatus;
 use metafs_namespace::snapshots::DOT_SNAPSHOT;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, path};
 
-use crate::backend::{Backend, CommittedView, Freshness};
+use crate::backend::{Backend, CommittedView};
 use crate::snapshots;
 
 /// A step ends when it has read about this many rows.
@@ -58,7 +58,7 @@ impl Entry {
 }
 
 /// Visits each directory before its entries, and those in the order of their names.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Walk {
     top: String,
     position: Position,
@@ -106,8 +106,13 @@ impl Walk {
             return Ok(None);
         }
         tokio::task::yield_now().await;
-        let step = |view: &CommittedView<'_>| self.step(view, backend.datanodes(), caller);
-        backend.query(Freshness::Linearizable, step).await.map(Some)
+        let step = |view: &CommittedView<'_>| {
+            let mut walk = self.clone();
+            Ok((walk.step(view, backend.datanodes(), caller)?, walk.position))
+        };
+        let (entries, position) = backend.query_uncached(step).await?;
+        self.position = position;
+        Ok(Some(entries))
     }
 
     fn step(

@@ -45,7 +45,7 @@ pub fn charge_transfer(bytes: usize, is_encrypted: bool) {
 /// Polls a call within a turn, and adds its cost to the turn and to `total`.
 ///
 /// If the turn is over, the call waits for the next one.
-pub fn poll_call<F: Future>(
+pub(crate) fn poll_call<F: Future>(
     call: Pin<&mut F>,
     cx: &mut Context<'_>,
     total: &mut Duration,

@@ -9,16 +9,21 @@
 //! - `turns`: the tasks that wait for turns, and those that grant them.
 //! - [`cost`]: measures a turn, and estimates what happens outside of it.
 //! - `window`: how many writes of a user may be in Raft. Pure. `writes` lets the others wait.
-//! - [`usage`]: the top users, operations and caller contexts. Pure.
+//! - `slots`: whose calls read the disk. Pure. [`disk`] lets the others wait.
+//! - [`usage`]: the top users, operations and caller contexts.
 
 pub mod cost;
+pub mod disk;
+mod per_thread;
 mod queue;
 mod share;
+mod slots;
 mod turns;
 pub mod usage;
 mod window;
 mod writes;
 
+pub use per_thread::PerThread;
 pub use share::{Lane, Load, Share};
 pub use turns::Ticket;
 pub use writes::WritePermit;

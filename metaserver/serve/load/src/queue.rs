@@ -139,6 +139,12 @@ impl<W> Queue<W> {
         self.floor = (self.floor + cost / AGEING).max(start.saturating_sub(CREDIT));
     }
 
+    /// Records a cost that takes no time from the round.
+    pub fn charge_wait(&mut self, id: usize, weight: u32, cost: u64) {
+        let account = &mut self.accounts[id];
+        account.time = account.time.max(self.floor) + cost / u64::from(weight.max(1));
+    }
+
     /// Starts a round, and appends the tasks that get a turn in it to the empty `granted`.
     pub fn next_round(&mut self, granted: &mut Vec<W>) {
         (self.round, self.spent) = (self.round + 1, 0);
@@ -223,6 +229,13 @@ mod tests {
             queue.push(ann, (ann, 1, cost), false);
             assert_eq!(run(&mut queue, 1)[0].0, ann);
         }
+    }
+
+    #[test]
+    fn a_user_who_has_used_the_disk_goes_last() {
+        let mut queue = busy(&[(10, 1, 50); 2]);
+        queue.charge_wait(0, 1, 5 * MS);
+        assert_eq!(percentages(&run(&mut queue, 10)), [0, 100, 0]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use foldhash::HashMap;
@@ -15,8 +15,11 @@ use prometheus_client::metrics::MetricType;
 use smol_str::{SmolStr, ToSmolStr as _};
 use tokio::sync::oneshot;
 
+use crate::disk::Slot;
+use crate::per_thread::PerThread;
 use crate::queue::Queue;
-use crate::turns::Waiter;
+use crate::slots::Slots;
+use crate::turns::{Unpaid, Waiter};
 use crate::usage::{Amount, Operation, Period, Usage};
 use crate::window::Window;
 use crate::writes::WritePermit;
@@ -48,7 +51,11 @@ pub enum Lane {
 /// The load that clients put on a server.
 pub struct Load {
     pub(crate) state: Mutex<State>,
-    usage: Mutex<Usage>,
+    /// A copy of [`Queue::is_free`], which needs no lock.
+    pub(crate) is_free: AtomicBool,
+    pub(crate) unpaid: PerThread<Unpaid>,
+    pub(crate) slots: Mutex<Slots<oneshot::Sender<Slot>>>,
+    usage: Usage,
     started: Instant,
 }
 
@@ -74,6 +81,12 @@ pub(crate) struct Account {
     weight: AtomicU32,
 }
 
+impl Account {
+    pub fn weight(&self) -> u32 {
+        self.weight.load(Relaxed)
+    }
+}
+
 /// The part of a server that one account gets.
 #[derive(Clone, Debug)]
 pub struct Share {
@@ -94,7 +107,14 @@ impl Default for Load {
             shared_at: started,
             delayed_turns: 0,
         };
-        Self { state: Mutex::new(state), usage: Mutex::default(), started }
+        Self {
+            state: Mutex::new(state),
+            is_free: AtomicBool::new(true),
+            unpaid: PerThread::default(),
+            slots: Mutex::new(Slots::new()),
+            usage: Usage::default(),
+            started,
+        }
     }
 }
 
@@ -126,7 +146,7 @@ impl Load {
 
     /// The calls of about the last `minutes`.
     pub fn period(&self, minutes: u32) -> Period {
-        self.usage.lock().period(self.started.elapsed(), minutes)
+        self.usage.period(self.started.elapsed(), minutes)
     }
 
     /// Ranks the calls of about the last `minutes`. This may take milliseconds.
@@ -137,7 +157,7 @@ impl Load {
 
 impl Share {
     pub(crate) fn weight(&self) -> u32 {
-        self.account.weight.load(Relaxed)
+        self.account.weight()
     }
 
     /// Applies the weight that the settings give to the user.
@@ -155,7 +175,7 @@ impl Share {
     pub(crate) fn add(&self, operation: Operation, context: Option<&str>, amount: Amount) {
         if self.account.lane != Lane::Datanodes {
             let now = self.load.started.elapsed();
-            self.load.usage.lock().add(now, &self.account.name, operation, context, amount);
+            self.load.usage.add(now, &self.account.name, operation, context, amount);
         }
     }
 }
@@ -173,9 +193,11 @@ impl Collector for Load {
         let (turns, writes, delayed) =
             (state.queue.waiting(), state.window.waiting(), state.delayed_turns);
         drop(state);
+        let reads = self.slots.lock().calls();
         for (name, help, value) in [
             ("waiting_connections", "Connections whose calls wait for their user's turn.", turns),
             ("waiting_writes", "Writes that wait behind earlier writes of their user.", writes),
+            ("waiting_for_disk", "Calls that read the disk, or wait until they may.", reads),
         ] {
             encoder
                 .encode_descriptor(name, help, None, MetricType::Gauge)?

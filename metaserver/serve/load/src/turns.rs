@@ -1,26 +1,39 @@
 //! Lets tasks wait for their turns, and runs the dispatchers that grant them.
 
-use std::future::poll_fn;
+use std::future::{pending, poll_fn};
 use std::mem;
+use std::panic::resume_unwind;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::{Duration, Instant};
 
+use futures::FutureExt as _;
 use futures::task::AtomicWaker;
 use parking_lot::MutexGuard;
 use tokio::runtime::Handle;
-use tokio::task::yield_now;
+use tokio::task::{JoinError, yield_now};
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::cost;
-use crate::share::{Lane, Load, Share, State};
+use crate::disk::Progress;
+use crate::share::{Account, Lane, Load, Share, State};
 use crate::usage::{Amount, Operation};
 
 /// A user is alone after so long without a call of another one.
 const ALONE_AFTER: Duration = Duration::from_secs(5);
 /// How often a dispatcher yields at most between two rounds.
 const MAX_YIELDS: usize = 16;
+/// While no turn has to wait, a thread charges its turns together when they have cost so much.
+const MAX_UNPAID: Duration = Duration::from_micros(250);
+
+/// The turns of a thread that the queue does not know yet.
+#[derive(Default)]
+pub(crate) struct Unpaid {
+    turns: Vec<(Arc<Account>, Duration)>,
+    cost: Duration,
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct Waiter {
@@ -40,6 +53,9 @@ impl Share {
             if !waiter.is_granted.load(Ordering::Acquire) {
                 return Poll::Pending;
             }
+        } else if self.load.is_free.load(Ordering::Relaxed) {
+            cost::begin_turn();
+            return Poll::Ready(());
         }
         let (id, has_grant) = (self.account.id, ticket.0.take().is_some());
         let mut state = self.load.state.lock();
@@ -59,17 +75,28 @@ impl Share {
 
     /// Charges the account for the turn.
     pub fn end_turn(&self) {
-        let (id, mut state) = (self.account.id, self.load.state.lock());
-        state.queue.charge(id, self.weight(), cost::of_turn().as_nanos() as u64);
-        if self.account.lane == Lane::Calls
-            && state.last_user.replace(id).is_some_and(|last| last != id)
-        {
-            (state.queue.is_alone, state.shared_at) = (false, Instant::now());
+        let mut unpaid = self.load.unpaid.own();
+        unpaid.turns.push((self.account.clone(), cost::of_turn()));
+        unpaid.cost += cost::of_turn();
+        if unpaid.cost < MAX_UNPAID && self.load.is_free.load(Ordering::Relaxed) {
+            return;
         }
+        let mut state = self.load.state.lock();
+        for (account, cost) in unpaid.turns.drain(..) {
+            state.queue.charge(account.id, account.weight(), cost.as_nanos() as u64);
+            if account.lane == Lane::Calls
+                && state.last_user.replace(account.id).is_some_and(|last| last != account.id)
+            {
+                (state.queue.is_alone, state.shared_at) = (false, Instant::now());
+            }
+        }
+        unpaid.cost = Duration::ZERO;
+        drop(unpaid);
         self.start_dispatcher(state);
     }
 
     fn start_dispatcher(&self, mut state: MutexGuard<'_, State>) {
+        self.load.is_free.store(state.queue.is_free(), Ordering::Relaxed);
         if state.dispatchers < state.queue.wanted_dispatchers() {
             state.dispatchers += 1;
             drop(state);
@@ -78,15 +105,70 @@ impl Share {
     }
 
     /// Runs `work` in turns. Returns its result and its cost. It must not take turns itself.
-    pub async fn run<F: Future>(&self, mut work: Pin<&mut F>) -> (F::Output, Duration) {
-        let (mut ticket, mut total) = (Ticket::default(), Duration::ZERO);
+    pub fn run<F: Future>(&self, work: Pin<&mut F>) -> impl Future<Output = (F::Output, Duration)> {
+        self.resume(work, Progress::default())
+    }
+
+    async fn resume<F: Future>(
+        &self,
+        mut work: Pin<&mut F>,
+        mut progress: Progress,
+    ) -> (F::Output, Duration) {
+        let (mut ticket, mut request) = (Ticket::default(), None);
         let output = poll_fn(|cx| {
-            ready!(self.poll_turn(&mut ticket, cx));
-            let result = cost::poll_call(work.as_mut(), cx, &mut total);
-            self.end_turn();
-            result
+            let mut has_had_turn = false;
+            loop {
+                if !progress.readers.is_empty()
+                    && let Poll::Ready(Ok(slot)) =
+                        request.get_or_insert_with(|| self.ask_for_slot()).poll_unpin(cx)
+                {
+                    request = None;
+                    return progress.poll_in_slot(work.as_mut(), cx, self, slot);
+                }
+                if mem::replace(&mut has_had_turn, true) {
+                    return Poll::Pending;
+                }
+                // Also while it waits for a slot, so that its timeouts expire.
+                ready!(self.poll_turn(&mut ticket, cx));
+                let result = progress.poll_in_turn(work.as_mut(), cx);
+                self.end_turn();
+                if result.is_ready() {
+                    return result;
+                }
+            }
         });
-        (output.await, total)
+        (output.await, progress.cost)
+    }
+
+    /// Like [`Self::run`], for one of several calls that a task polls in its turns.
+    ///
+    /// A call that needs the disk moves to a task of its own, so that the others go on.
+    pub async fn run_beside_others<F>(&self, mut call: Pin<Box<F>>) -> (F::Output, Duration)
+    where
+        F: Future<Output: Send + 'static> + Send + 'static,
+    {
+        let mut progress = Progress::default();
+        let in_memory = poll_fn(|cx| match progress.poll_in_turn(call.as_mut(), cx) {
+            Poll::Pending if !progress.readers.is_empty() => {
+                progress.readers.iter_mut().filter(|waker| waker.will_wake(cx.waker())).for_each(
+                    // The start of the read does not concern this task.
+                    |waker| waker.clone_from(Waker::noop()),
+                );
+                Poll::Ready(None)
+            }
+            result => result.map(Some),
+        });
+        if let Some(output) = in_memory.await {
+            return (output, progress.cost);
+        }
+        let share = self.clone();
+        let task = tokio::spawn(async move { share.resume(call.as_mut(), progress).await });
+        match AbortOnDropHandle::new(task).await.map_err(JoinError::try_into_panic) {
+            Ok(finished) => finished,
+            Err(Ok(panic)) => resume_unwind(panic),
+            // The runtime stops, and drops this task too.
+            Err(Err(_)) => pending().await,
+        }
     }
 
     /// Runs a further task of a call that is counted elsewhere.
@@ -115,6 +197,7 @@ async fn dispatch(load: Arc<Load>) {
             state.queue.threads = runtime.num_workers() as u64;
             state.queue.is_alone |= state.shared_at.elapsed() > ALONE_AFTER;
             state.queue.next_round(&mut granted);
+            load.is_free.store(state.queue.is_free(), Ordering::Relaxed);
             if granted.is_empty() {
                 state.dispatchers -= 1;
                 return;
@@ -165,6 +248,17 @@ mod tests {
             });
         }
         (tasks, done)
+    }
+
+    #[test]
+    fn a_short_call_on_a_server_with_time_needs_no_lock_of_the_queue() {
+        let load = Arc::new(Load::default());
+        let ann = load.share(Lane::Calls, "ann");
+        let _locked = (load.state.lock(), load.slots.lock());
+        let cx = &mut Context::from_waker(Waker::noop());
+        assert!(ann.poll_turn(&mut Ticket::default(), cx).is_ready());
+        ann.count(Operation::new("getFileInfo", None), None, cost::of_turn());
+        ann.end_turn();
     }
 
     /// The order depends on how Tokio schedules tasks, so this also guards its upgrades.

@@ -1,4 +1,4 @@
-//! Counts the recent calls by user, operation and caller context, in bounded memory. Pure.
+//! Counts the recent calls by user, operation and caller context, in bounded memory.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
@@ -6,11 +6,15 @@ use std::hash::Hash;
 use std::mem;
 use std::ops::AddAssign;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use foldhash::HashMap;
 use metafs_types::{Top, TopEntry};
+use parking_lot::Mutex;
 use smol_str::SmolStr;
+
+use crate::per_thread::PerThread;
 
 /// Seconds in a bucket of the last minute, and in an older one.
 const SHORT: u64 = 5;
@@ -94,55 +98,66 @@ impl Bucket {
 /// Each call is in one bucket. `now` is the time since the start of the server.
 #[derive(Default)]
 pub(crate) struct Usage {
-    present: Bucket,
+    /// The parts of the present bucket, and its start.
+    present: PerThread<Bucket>,
+    start: AtomicU64,
+    past: Mutex<Past>,
+}
+
+#[derive(Default)]
+struct Past {
     short: VecDeque<Arc<Bucket>>,
     long: VecDeque<Arc<Bucket>>,
 }
 
 impl Usage {
     pub fn add(
-        &mut self,
+        &self,
         now: Duration,
         user: &SmolStr,
         operation: Operation,
         context: Option<&str>,
         amount: Amount,
     ) {
-        if now.as_secs() >= self.present.start + SHORT {
+        if now.as_secs() >= self.start.load(Relaxed) + SHORT {
             self.advance(now.as_secs() / SHORT * SHORT);
         }
-        *self.present.operations.entry((user.clone(), operation)).or_default() += amount;
+        let mut present = self.present.own();
+        *present.operations.entry((user.clone(), operation)).or_default() += amount;
         if let Some(context) = context {
             let context = context[..context.floor_char_boundary(MAX_CONTEXT)].into();
-            *self.present.contexts.entry((user.clone(), context)).or_default() += amount;
+            *present.contexts.entry((user.clone(), context)).or_default() += amount;
         }
-        self.present.trim();
+        present.trim();
     }
 
-    fn advance(&mut self, start: u64) {
-        self.short.push_back(Arc::new(mem::replace(
-            &mut self.present,
-            Bucket { start, ..Bucket::default() },
-        )));
-        let aged = self.short.partition_point(|bucket| bucket.start + LONG < start);
-        for bucket in self.short.drain(..aged) {
+    fn advance(&self, start: u64) {
+        let Past { short, long } = &mut *self.past.lock();
+        let mut ended = Bucket { start: self.start.fetch_max(start, Relaxed), ..Bucket::default() };
+        if ended.start >= start {
+            return;
+        }
+        self.present.all().for_each(|mut part| ended.merge(&mem::take(&mut *part)));
+        short.push_back(Arc::new(ended));
+        let aged = short.partition_point(|bucket| bucket.start + LONG < start);
+        for bucket in short.drain(..aged) {
             let start = bucket.start / LONG * LONG;
-            match self.long.back_mut().filter(|last| last.start == start) {
+            match long.back_mut().filter(|last| last.start == start) {
                 Some(last) => Arc::make_mut(last).merge(&bucket),
-                None => {
-                    self.long.push_back(Arc::new(Bucket { start, ..Arc::unwrap_or_clone(bucket) }))
-                }
+                None => long.push_back(Arc::new(Bucket { start, ..Arc::unwrap_or_clone(bucket) })),
             }
         }
-        self.long.retain(|bucket| bucket.start + LONG * u64::from(Top::MAX_MINUTES + 1) > start);
+        long.retain(|bucket| bucket.start + LONG * u64::from(Top::MAX_MINUTES + 1) > start);
     }
 
     pub fn period(&self, now: Duration, minutes: u32) -> Period {
         let step = if minutes <= 1 { SHORT } else { LONG };
         let length = LONG * u64::from(minutes.clamp(1, Top::MAX_MINUTES));
         let from = now.as_secs().saturating_sub(length) / step * step;
-        let all =
-            self.long.iter().chain(&self.short).cloned().chain([Arc::new(self.present.clone())]);
+        let past = self.past.lock();
+        let start = self.start.load(Relaxed);
+        let present = self.present.all().map(|part| Arc::new(Bucket { start, ..part.clone() }));
+        let all = past.long.iter().chain(&past.short).cloned().chain(present);
         let seconds = (now.as_secs_f64() - from as f64).max(1.0);
         Period { seconds, buckets: all.filter(|bucket| bucket.start >= from).collect() }
     }
@@ -209,7 +224,7 @@ mod tests {
 
     #[test]
     fn each_period_has_its_calls_and_forgets_older_ones() {
-        let (mut usage, at) = (Usage::default(), Duration::from_secs);
+        let (usage, at) = (Usage::default(), Duration::from_secs);
         (0..3600).for_each(|second| usage.add(at(second), &"ann".into(), LIST, None, CALL));
         for minutes in [1, 5, 25] {
             let ann = &usage.period(at(3600), minutes).top().users[0];
@@ -219,18 +234,20 @@ mod tests {
                 Top::default()
             );
         }
-        assert!(usage.short.len() + usage.long.len() <= 38);
+        let past = usage.past.lock();
+        assert!(past.short.len() + past.long.len() <= 38);
     }
 
     #[test]
     fn countless_names_need_bounded_memory_and_do_not_hide_the_heavy_user() {
-        let mut usage = Usage::default();
+        let usage = Usage::default();
         for number in 0..20_000 {
             let (now, name) =
                 (Duration::from_millis(number), format!("{number}{}", "é".repeat(99)));
             usage.add(now, &name.as_str().into(), LIST, Some(&name), CALL);
             usage.add(now, &"etl".into(), LIST, Some("job"), CALL);
-            assert!(usage.present.operations.len().max(usage.present.contexts.len()) < MAX_ROWS);
+            let present = usage.present.own();
+            assert!(present.operations.len().max(present.contexts.len()) < MAX_ROWS);
         }
         let top = usage.period(Duration::from_secs(20), 1).top();
         let first = [&top.users, &top.operations, &top.caller_contexts]

@@ -1,14 +1,14 @@
 //! Counts the calls of a frontend, and how long they take.
 //!
 //! The families of the Prometheus library would hash the labels of each call twice, and take three
-//! locks. Here a call takes one lock, and hashes nothing.
+//! locks. Here a call takes that of its thread, and hashes nothing.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use parking_lot::Mutex;
+use metafs_load::PerThread;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -46,7 +46,7 @@ pub struct CallMetricNames {
 #[derive(Clone, Debug)]
 pub struct CallMetrics {
     names: CallMetricNames,
-    series: Arc<Mutex<BTreeMap<Key, Series>>>,
+    series: Arc<PerThread<BTreeMap<Key, Series>>>,
 }
 
 /// The address and length of the two names of a [`Series`], which compare faster than their text.
@@ -87,17 +87,22 @@ impl CallMetrics {
 
     /// The same for the operations that `counts` selects.
     pub fn buckets_of(&self, counts: impl Fn(&str) -> bool) -> [u64; BOUNDS.len()] {
-        let series = Vec::from_iter(self.series.lock().values().copied());
+        let series = self.collect();
         let mut all = Durations::default();
         let selected = series.iter().filter(|(operation, ..)| counts(operation));
         selected.for_each(|(.., durations)| all.add(durations));
         all.buckets
     }
 
+    /// Returns the series of all threads.
+    fn collect(&self) -> Vec<Series> {
+        self.series.all().flat_map(|part| Vec::from_iter(part.values().copied())).collect()
+    }
+
     /// Records a finished call.
     pub fn observe(&self, operation: &'static str, result: &'static str, duration: Duration) {
         let seconds = duration.as_secs_f64();
-        let mut series = self.series.lock();
+        let mut series = self.series.own();
         let key = [operation, result].map(|name| (name.as_ptr().addr(), name.len()));
         let (.., durations) =
             series.entry(key).or_insert_with(|| (operation, result, Durations::default()));
@@ -110,9 +115,9 @@ impl Collector for CallMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let mut counts = BTreeMap::<_, u64>::new();
         let mut histograms = BTreeMap::<_, Durations>::new();
-        for &(operation, result, ref durations) in self.series.lock().values() {
+        for (operation, result, durations) in self.collect() {
             *counts.entry((operation, result)).or_default() += durations.count();
-            histograms.entry(operation).or_default().add(durations);
+            histograms.entry(operation).or_default().add(&durations);
         }
         let CallMetricNames { label, counter, histogram } = self.names;
         let mut family =

@@ -138,21 +138,21 @@ impl Call<'_> {
     pub(crate) async fn read<T, F>(&self, f: F) -> Result<T, RpcError>
     where
         T: Send,
-        F: for<'v> FnOnce(&CommittedView<'v>, &Caller) -> Result<T, Failure> + Send,
+        F: for<'v> Fn(&CommittedView<'v>, &Caller) -> Result<T, Failure> + Send,
     {
         let caller = self.caller()?;
         let freshness = Freshness::AtLeast(self.header.state_id);
-        Ok(self.backend().query(freshness, |view| f(view, &caller)).await?)
+        Ok(self.backend().query(freshness, move |view| f(view, &caller)).await?)
     }
 
     /// Runs a query that only the active server answers.
     pub(crate) async fn read_active<T, F>(&self, f: F) -> Result<T, RpcError>
     where
         T: Send,
-        F: for<'v> FnOnce(&CommittedView<'v>, &Caller) -> Result<T, Failure> + Send,
+        F: for<'v> Fn(&CommittedView<'v>, &Caller) -> Result<T, Failure> + Send,
     {
         let caller = self.caller()?;
-        Ok(self.backend().query(Freshness::Linearizable, |view| f(view, &caller)).await?)
+        Ok(self.backend().query(Freshness::Linearizable, move |view| f(view, &caller)).await?)
     }
 
     /// Applies a mutation that is safe to repeat.

@@ -1,8 +1,6 @@
 //! Answers requests: finds the method, runs its handler, and records metrics and the audit log.
 
-use std::future::poll_fn;
-use std::pin::pin;
-use std::time::Duration;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use metafs_auth::audit;
@@ -37,19 +35,23 @@ pub(crate) struct Response {
     pub(crate) result: CallResult,
 }
 
-/// Answers a request, and counts its cost. It must be polled in the turns of `share`.
-pub(crate) async fn answer(
-    server: &RpcServer,
-    context: &ConnectionContext,
-    share: &Share,
-    request: Request,
-    is_wrapped: bool,
-) -> Response {
-    let mut total = Duration::ZERO;
-    let (method, result) = {
-        let mut call = pin!(run(server, context, share, &request, is_wrapped));
-        poll_fn(|cx| cost::poll_call(call.as_mut(), cx, &mut total)).await
-    };
+/// What the calls in one lane of a connection have in common.
+pub(crate) struct Origin {
+    pub(crate) server: Arc<RpcServer>,
+    pub(crate) context: Arc<ConnectionContext>,
+    pub(crate) share: Share,
+    pub(crate) is_wrapped: bool,
+}
+
+/// Answers a request, and counts its cost. It must be polled in the turns of the origin's share.
+pub(crate) async fn answer(request: Request, origin: &Arc<Origin>) -> Response {
+    let (share, origin) = (&origin.share, Arc::clone(origin));
+    let call = Box::pin(async move {
+        let Origin { server, context, share, is_wrapped } = &*origin;
+        let (method, result) = run(server, context, share, &request, *is_wrapped).await;
+        (request, method, result)
+    });
+    let ((request, method, result), total) = share.run_beside_others(call).await;
     let job = request.header.caller_context.as_deref().and_then(caller_context::job);
     share.count(Operation::new(method.name, method.audit), job.as_deref(), total);
     Response { header: request.header, memory: request.memory, result }

@@ -32,7 +32,7 @@ pub(crate) async fn require(
     }
     let caller = call.caller()?;
     // Only an error needs a ReadIndex.
-    if call.backend().peek(|view| check(view, &caller, subject, access)).is_some() {
+    if call.backend().fetch(|view| check(view, &caller, subject, access)).await.is_ok() {
         return Ok(());
     }
     Box::pin(call.read_active(|view, caller| check(view, caller, subject, access))).await

@@ -54,17 +54,25 @@ async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.read_active(|_, _| Ok(())).await?;
     let mut blocks = Vec::new();
     for slice in sample.chunks(SLICE) {
-        let lookup = call.read_active(|view, _| {
+        if wanted == 0 {
+            break;
+        }
+        let lookup = call.backend().query_uncached(|view| {
+            let mut current = Vec::new();
             for &block in slice {
                 let is_current = |own: FileBlock| own.block == block && own.is_finished();
-                if wanted > 0 && view.block_by_id(block.id)?.is_some_and(|s| is_current(s.block)) {
-                    wanted = wanted.saturating_sub(block.length);
-                    blocks.push(with_locations(block, datanodes.locations(&block, now)));
+                if view.block_by_id(block.id)?.is_some_and(|stored| is_current(stored.block)) {
+                    current.push(block);
                 }
             }
-            Ok(())
+            Ok(current)
         });
-        lookup.await?;
+        for block in lookup.await? {
+            if wanted > 0 {
+                wanted = wanted.saturating_sub(block.length);
+                blocks.push(with_locations(block, datanodes.locations(&block, now)));
+            }
+        }
         tokio::task::yield_now().await;
     }
     encode(&GetBlocksResponseProto { blocks: BlocksWithLocationsProto { blocks } })

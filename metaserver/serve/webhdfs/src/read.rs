@@ -225,12 +225,16 @@ async fn trash_roots(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let mut reservation = call.client.reservation();
     let mut next = Some(Vec::new());
     while let Some(start) = next {
-        next = call
+        let (found, after) = call
             .backend()
             .query(Freshness::Linearizable, |view| {
-                add_trash_roots(view, &call.caller, parent, &start, limit, &mut roots)
+                let mut found = Vec::new();
+                let after = add_trash_roots(view, &call.caller, parent, &start, limit, &mut found)?;
+                Ok((found, after))
             })
             .await?;
+        roots.extend(found);
+        next = after;
         if roots.len() > MAX_TRASH_ROOTS {
             return Err(WebHdfsError::io(format!(
                 "More than {MAX_TRASH_ROOTS} users have a trash directory; list {parent} instead"

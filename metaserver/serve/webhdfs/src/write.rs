@@ -256,7 +256,7 @@ async fn concat(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
 /// Runs an operation that stores nothing, and only checks its request.
 async fn check(
     call: &Call<'_>,
-    rule: impl FnOnce(&CommittedView<'_>) -> Result<(), Failure> + Send,
+    rule: impl Fn(&CommittedView<'_>) -> Result<(), Failure> + Send,
 ) -> Result<Outcome, WebHdfsError> {
     call.backend().query(Freshness::Linearizable, rule).await?;
     Ok(Outcome::empty().with_status_of(&call.path))

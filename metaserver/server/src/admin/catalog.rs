@@ -70,7 +70,7 @@ fn read(
     let datanodes = Vec::from_iter(questions.iter().map(|own| find_datanode(backend, own)));
     let voters = node.status().members.into_values().filter(|member| member.voter);
     let cluster = node.cluster_id().unwrap_or_default();
-    backend.applied(|view| {
+    backend.applied_once(|view| {
         view.check_readable()?;
         let mut answers = Vec::new();
         for (question, datanode) in questions.iter().zip(datanodes) {

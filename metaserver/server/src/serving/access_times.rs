@@ -33,7 +33,7 @@ pub async fn record(server: &ServerState, node: &Replica, user: &str, path: &str
 fn outdated_file(server: &ServerState, node: &Replica, path: &str) -> Result<Option<u64>, Failure> {
     let settings = node.settings().filter(|settings| settings.access_time_precision_ms > Some(0));
     let Some(settings) = settings.filter(|_| leader_term(node).is_some()) else { return Ok(None) };
-    node.view(|view| {
+    node.quick_view(|view| {
         let now_ms = server.clock().time(view.time_ms());
         let Some(file) = view.find(&settings.caller(&settings.superuser), path)? else {
             return Ok(None);

@@ -14,7 +14,7 @@ use metafs_frontend::block_store::BlockStore;
 use metafs_frontend::groups::GroupSource;
 use metafs_frontend::security::Security;
 use metafs_frontend::{
-    Backend, CommittedView, Freshness, HaError, Role, SafeMode, Space, client_error,
+    Backend, CommittedView, Freshness, HaError, Reach, Role, SafeMode, Space, client_error,
 };
 use metafs_load::WritePermit;
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
@@ -264,8 +264,16 @@ impl Backend for RaftBackend {
         Some(Box::pin(self.wait_until_readable(freshness)))
     }
 
-    fn visit(&self, read: &mut dyn FnMut(&CommittedView<'_>)) -> Result<(), RowsError> {
-        self.node.view(read)
+    fn visit(
+        &self,
+        reach: Reach,
+        read: &mut dyn FnMut(&CommittedView<'_>),
+    ) -> Option<Result<(), RowsError>> {
+        match reach {
+            Reach::Memory => self.node.try_view(read),
+            Reach::Disk => Some(self.node.view(read)),
+            Reach::DiskUncached => Some(self.node.view_uncached(read)),
+        }
     }
 
     async fn mutate(

@@ -23,7 +23,7 @@ pub fn leader_term(node: &Replica) -> Option<u64> {
 /// DataNodes seem to wait for them. An append takes a stamp only for the block backup.
 pub fn is_needed(node: &Replica, op: &Op) -> bool {
     let has_blocks = || {
-        let pool = node.view(|view| view.block_pool()).flatten();
+        let pool = node.quick_view(|view| view.block_pool()).flatten();
         !pool.is_ok_and(|pool| pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK))
     };
     match op {
@@ -31,7 +31,7 @@ pub fn is_needed(node: &Replica, op: &Op) -> bool {
         | Op::AtMostOnce(_, _, Mutation::Truncate { .. }) => has_blocks(),
         Op::Client(_, Mutation::Append { .. }) | Op::AtMostOnce(_, _, Mutation::Append { .. }) => {
             let has_eras =
-                !node.view(|view| view.eras()).flatten().is_ok_and(|own| own.all.is_empty());
+                !node.quick_view(|view| view.eras()).flatten().is_ok_and(|own| own.all.is_empty());
             has_eras && has_blocks()
         }
         _ => op.uses_block_counters(),
@@ -49,7 +49,7 @@ pub async fn prepare(
 ) -> Result<Result<(), FsError>, ProposeError> {
     let clearance = |term| {
         let highest = datanodes.highest(Instant::now());
-        let found = node.view(|view| datanodes.clearance(view, term, highest));
+        let found = node.quick_view(|view| datanodes.clearance(view, term, highest));
         found.flatten().map_err(|error| ProposeError::Retriable(error.to_string()))
     };
     if leader_term(node).map(clearance).transpose()? == Some(Clearance::Granted) {

@@ -24,7 +24,7 @@ use metafs_admin_api::{Integrity, NodeId, ScheduleFailure, TeamsStatus, TrashSta
 use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
 use metafs_datanodes::Datanodes;
-use metafs_load::Load;
+use metafs_load::{Load, disk};
 use metafs_namespace::features::RUNNING_TIME;
 use metafs_namespace::{Command, Op};
 use metafs_ports::Connections;
@@ -300,17 +300,28 @@ impl ServerState {
         let Some(node) = self.node() else {
             return Err(ProposeError::Retriable("the server is starting".into()));
         };
-        if self.block_backup.gate.is_closed() && op.spoils_point() {
+        // This comes before the gate and the time, which must be recent. The leader's own
+        // operations do not wait here, so they keep their order.
+        let is_of_client = matches!(
+            op,
+            Op::Client(..) | Op::AtMostOnce(..) | Op::RecordAccess { .. } | Op::Tokens(_)
+        );
+        let mut command = Command { time_ms: node.leader_time().unwrap_or(0), op };
+        if is_of_client && node.should_read_ahead(&command) {
+            disk::read(|| node.read_ahead(&command)).await;
+        }
+        if self.block_backup.gate.is_closed() && command.op.spoils_point() {
             Box::pin(self.block_backup.gate.pass()).await;
         }
         let time_ms = self.stamp(node).await?;
         // Boxed, because each command copies its future.
-        if block_ids::is_needed(node, &op)
+        if block_ids::is_needed(node, &command.op)
             && let Err(error) = Box::pin(block_ids::prepare(node, &self.datanodes, time_ms)).await?
         {
             return Ok(Applied { index: node.applied_index(), reply: Err(error) });
         }
-        node.propose(Command { time_ms, op }).await
+        command.time_ms = time_ms;
+        node.propose(command).await
     }
 
     /// Repeats `attempt` until the first election of a new cluster has ended.

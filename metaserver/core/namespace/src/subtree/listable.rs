@@ -22,7 +22,7 @@ const PAGE: usize = 32;
 const MAX_DEPTH: usize = 1000;
 
 /// The progress of [`View::check_listable`].
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct ListCheck {
     /// The directories from the top to the present one.
     levels: Vec<Level>,
@@ -34,7 +34,7 @@ pub struct ListCheck {
     pub cost: usize,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Level {
     directory: u64,
     name: String,

@@ -118,7 +118,8 @@ pub async fn prepare_concat(
     let mut files = Vec::new();
     for path in std::iter::once(target).chain(sources) {
         let access = if path == target { Access::WRITE } else { Access::READ };
-        match backend.peek(|view| Ok(File::find(view, caller, path, access))).flatten() {
+        let found = backend.fetch(|view| Ok(File::find(view, caller, path, access))).await;
+        match found.ok().flatten() {
             Some(file) if !file.status.under_construction => files.push(file),
             _ => return Ok(()),
         }
@@ -148,7 +149,7 @@ pub async fn move_out(backend: Arc<dyn Backend>, inode: u64) -> Result<(), FsErr
         let unreachable = || retriable(format!("{path} cannot be opened. Rename it"));
         Ok(Some(File::find(view, &superuser, &path, Access::READ).ok_or_else(unreachable)?))
     };
-    match backend.applied(find)?.filter(|file| file.layout.is_inline()) {
+    match backend.fetch(find).await?.filter(|file| file.layout.is_inline()) {
         Some(file) if has_datanodes(&*backend)? => move_file(&backend, file).await,
         Some(_) => Err(retriable("No DataNode is live")),
         None => Ok(()),
@@ -255,7 +256,7 @@ impl Move {
         let request = placement::Request {
             replicas: self.file.status.replication.min(MAX_REPLICAS).into(),
             block_size: data.len() as u64,
-            types: storage_policy::types_of_file(&*self.backend, self.file.status.inode)?,
+            types: storage_policy::types_of_file(&*self.backend, self.file.status.inode).await?,
             ..placement::Request::default()
         };
         let (datanodes, now) = (self.backend.datanodes(), Instant::now());

@@ -129,16 +129,19 @@ impl Diff<'_> {
         for version in versions.into_iter().filter(|_| !caller.superuser) {
             let mut check = ListCheck::default();
             loop {
-                let step = |view: &CommittedView<'_>| match view.path_of(version)? {
-                    Some(top) => view.check_listable(caller, &top, &mut check, counts::STEP),
-                    None => Ok(true),
+                let step = |view: &CommittedView<'_>| {
+                    let Some(top) = view.path_of(version)? else { return Ok(None) };
+                    let mut next = check.clone();
+                    let is_complete = view.check_listable(caller, &top, &mut next, counts::STEP)?;
+                    Ok((!is_complete).then_some(next))
                 };
-                match backend.query(freshness, step).await {
-                    Ok(true) => break,
-                    Ok(false) if check.cost < counts::LIMIT => tokio::task::yield_now().await,
-                    Ok(false) => return Err(counts::too_long(caller, path, "Compare")),
-                    Err(error) => return Err(self.conceal(error)),
+                let unfinished = backend.query(freshness, step).await;
+                match unfinished.map_err(|error| self.conceal(error))? {
+                    None => break,
+                    Some(next) if next.cost < counts::LIMIT => check = next,
+                    Some(_) => return Err(counts::too_long(caller, path, "Compare")),
                 }
+                tokio::task::yield_now().await;
             }
         }
         Ok(versions)

@@ -75,10 +75,12 @@ pub(super) async fn file_end(call: &Call<'_>, path: &str, inode: u64) -> Result<
 /// A file that the leader finds needs no ReadIndex. The writer's next command checks it again.
 pub(super) async fn find_end(call: &Call<'_>, inode: u64) -> Result<Option<FileEnd>, RpcError> {
     let find = |view: &CommittedView<'_>| Ok(view.file_end(inode)?);
-    match call.backend().leader_term().and_then(|_| call.backend().peek(find)?) {
-        Some(end) => Ok(Some(end)),
-        None => call.read_active(|view, _| find(view)).await,
+    if call.backend().leader_term().is_some()
+        && let Ok(Some(end)) = call.backend().fetch(find).await
+    {
+        return Ok(Some(end));
     }
+    call.read_active(|view, _| find(view)).await
 }
 
 /// Returns the error for a file whose content can only be written over WebHDFS.
@@ -129,7 +131,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         existing: Vec::new(),
         excluded: excluded(call, &request.exclude_nodes, is_retry),
         favored: call.server.favored.resolve(datanodes, &request.favored_nodes).await,
-        types: storage_policy::types_of_file(call.backend(), inode)?,
+        types: storage_policy::types_of_file(call.backend(), inode).await?,
     };
     let pipeline = match choose_pipeline(call, &path, &placement) {
         Err(_) if is_retry => {
@@ -238,7 +240,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
     let types = Types {
         fallback: Fallback::Copy,
         existing: existings.iter().zip(&existing_storage_uuids).map(kind).collect(),
-        ..storage_policy::types_of_file(call.backend(), inode)?
+        ..storage_policy::types_of_file(call.backend(), inode).await?
     };
     let storage_types = types.existing.iter().map(|kind| storage_type(*kind).into()).collect();
     let placement = placement::Request {

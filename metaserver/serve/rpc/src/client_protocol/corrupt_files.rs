@@ -22,7 +22,7 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         last => Walk::resume(&top, &path::normalize(last)?),
     };
     let (backend, caller) = (call.backend(), call.caller()?);
-    let (mut lost, mut files) = (LostBlocks::new(backend, walk, false), Vec::new());
+    let (mut lost, mut files) = (LostBlocks::new(backend, walk, false).await, Vec::new());
     let exists = call.read_active(|view, caller| view.find(caller, &top)).await?.is_some();
     while exists
         && files.is_empty()

@@ -31,7 +31,7 @@ async fn page(call: &Call<'_>, from: u64, limit: usize) -> Result<EventPage, Rpc
     call.backend().catch_up(Freshness::Linearizable).await?;
     // Events have the paths and the attributes of all users.
     metafs_frontend::require_superuser(&*call.caller()?)?;
-    Ok(call.backend().events(from, limit)?)
+    Ok(metafs_load::disk::read(|| call.backend().events(from, limit)).await?)
 }
 
 pub(super) async fn current_txid(call: &mut Call<'_>, _request: &[u8]) -> CallResult {

@@ -145,8 +145,7 @@ impl<'a> FileLocator<'a> {
         }
         let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;
         let content = view.inline_content(status.file_ref())?.unwrap_or_default();
-        // While the view lasts, so that no older content replaces a newer one.
-        self.retained.insert(status.file_ref(), content.clone(), Instant::now());
+        self.retained.insert(status.file_ref(), content.clone(), view.time_ms(), Instant::now());
         let opened =
             locations::Opened { signer: self.signer, path, content: &content, user: &caller.user };
         let range = offset..offset.saturating_add(length);

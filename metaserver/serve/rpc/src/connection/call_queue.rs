@@ -1,12 +1,13 @@
 //! The calls of a connection that one account pays for. They run only in that account's turns.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::task::Context;
 
-use metafs_load::{Share, Ticket, cost};
+use metafs_load::{Ticket, cost};
 
 use super::in_progress::InProgress;
-use crate::dispatch::Request;
+use crate::dispatch::{Origin, Request};
 
 /// Calls that may wait even if memory is scarce. So many small ones need none of the shared memory.
 const MAX_UNSTARTED: usize = 24;
@@ -14,7 +15,7 @@ const MAX_UNSTARTED: usize = 24;
 const MAX_STALLED: usize = 8;
 
 pub(super) struct CallQueue<'a, F> {
-    share: &'a Share,
+    origin: &'a Arc<Origin>,
     ticket: Ticket,
     unstarted: VecDeque<Request>,
     running: InProgress<F>,
@@ -23,9 +24,9 @@ pub(super) struct CallQueue<'a, F> {
 }
 
 impl<'a, F: Future> CallQueue<'a, F> {
-    pub(super) fn new(share: &'a Share) -> Self {
+    pub(super) fn new(origin: &'a Arc<Origin>) -> Self {
         Self {
-            share,
+            origin,
             ticket: Ticket::default(),
             unstarted: VecDeque::new(),
             running: InProgress::new(),
@@ -54,7 +55,7 @@ impl<'a, F: Future> CallQueue<'a, F> {
 
     fn can_start(&self) -> bool {
         !self.unstarted.is_empty()
-            && (self.running.len() < MAX_STALLED || !self.share.has_waiting_writes())
+            && (self.running.len() < MAX_STALLED || !self.origin.share.has_waiting_writes())
     }
 
     /// Runs calls for one turn, and passes on the `finished` ones until that returns false.
@@ -63,12 +64,12 @@ impl<'a, F: Future> CallQueue<'a, F> {
     pub(super) fn take_turn(
         &mut self,
         cx: &mut Context<'_>,
-        start: Option<&impl Fn(Request, &'a Share) -> F>,
+        start: Option<&impl Fn(Request, &'a Arc<Origin>) -> F>,
         mut finished: impl FnMut(F::Output) -> bool,
     ) -> bool {
         let has_work =
             (self.is_woken && !self.running.is_empty()) || (start.is_some() && self.can_start());
-        if !has_work || self.share.poll_turn(&mut self.ticket, cx).is_pending() {
+        if !has_work || self.origin.share.poll_turn(&mut self.ticket, cx).is_pending() {
             return false;
         }
         loop {
@@ -77,7 +78,7 @@ impl<'a, F: Future> CallQueue<'a, F> {
                 .and_then(|start| Some((start, self.unstarted.pop_front()?)));
             let has_started = next.is_some();
             if let Some((start, request)) = next {
-                self.running.push(start(request, self.share));
+                self.running.push(start(request, self.origin));
             }
             let output = self.running.poll_next(cx);
             self.is_woken = output.is_some();
@@ -87,7 +88,7 @@ impl<'a, F: Future> CallQueue<'a, F> {
                     self.unstarted.clear();
                     self.unstarted.shrink_to(2 * MAX_UNSTARTED);
                 }
-                self.share.end_turn();
+                self.origin.share.end_turn();
                 return true;
             }
         }

@@ -6,7 +6,7 @@
 use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::pin;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use std::task::{Context, Poll, ready};
@@ -15,7 +15,7 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use metafs_frontend::Role;
-use metafs_load::{Lane, Share, cost};
+use metafs_load::{Lane, cost};
 use metafs_ports::burst::Burst;
 use metafs_ports::deadline::DeadlineTimer;
 use metafs_ports::transfer_timeout::{MIN_TRANSFER_RATE, TransferTimeout};
@@ -30,7 +30,7 @@ use super::input::NextFrame;
 use super::transport::Transport;
 use crate::context::ConnectionContext;
 use crate::datanode_protocol::discard_incremental;
-use crate::dispatch::{self, Request, Response};
+use crate::dispatch::{self, Origin, Request, Response};
 use crate::error::RpcError;
 use crate::proto::common::{RpcKindProto, RpcRequestHeaderProto};
 use crate::server::RpcServer;
@@ -60,9 +60,9 @@ const LANES: [Lane; 3] = [Lane::Datanodes, Lane::Urgent, Lane::Calls];
 
 struct CallLoop<'a, S, F> {
     transport: &'a mut Transport,
-    server: &'a RpcServer,
+    server: &'a Arc<RpcServer>,
     client: &'a Client,
-    context: &'a ConnectionContext,
+    context: &'a Arc<ConnectionContext>,
     /// Creates the future of a call.
     start: S,
     burst: Burst,
@@ -74,8 +74,8 @@ struct CallLoop<'a, S, F> {
     needs_input: bool,
     /// Set while the frame that arrives is a report above the limit of other requests.
     large_report: Option<Report>,
-    /// The shares and the calls of the [`LANES`] that the client has used.
-    shares: &'a [OnceLock<Share>; 3],
+    /// The origins and the calls of the [`LANES`] that the client has used.
+    origins: &'a [OnceLock<Arc<Origin>>; 3],
     queues: [Option<Box<CallQueue<'a, F>>>; 3],
     /// The number of calls in all `queues`.
     unfinished_calls: usize,
@@ -102,26 +102,25 @@ struct CallLoop<'a, S, F> {
 /// Serves calls until the connection closes and all calls in progress are answered.
 pub(super) async fn run(
     transport: &mut Transport,
-    server: &RpcServer,
+    server: &Arc<RpcServer>,
     client: &Client,
-    context: &ConnectionContext,
+    context: &Arc<ConnectionContext>,
     shutdown: &CancellationToken,
 ) -> CloseReason {
-    let (now, shares) = (Instant::now(), Default::default());
-    let is_wrapped = transport.stream.wrapping.is_some();
+    let (now, origins) = (Instant::now(), Default::default());
     let mut calls = CallLoop {
         transport,
         server,
         client,
         context,
-        start: |request, share| dispatch::answer(server, context, share, request, is_wrapped),
+        start: dispatch::answer,
         burst: Burst::default(),
         has_yielded: false,
         computed: Default::default(),
 
         needs_input: false,
         large_report: None,
-        shares: &shares,
+        origins: &origins,
         queues: Default::default(),
         unfinished_calls: 0,
         call_memory: 0,
@@ -149,7 +148,7 @@ pub(super) async fn run(
 
 impl<'a, S, F> CallLoop<'a, S, F>
 where
-    S: Fn(Request, &'a Share) -> F + Copy,
+    S: Fn(Request, &'a Arc<Origin>) -> F + Copy,
     F: Future<Output = Response>,
 {
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<CloseReason> {
@@ -336,8 +335,15 @@ where
         let lane = lane_of(&frame, self.context.peer);
         let index = LANES.iter().take_while(|other| **other != lane).count();
         let user = if lane == Lane::Datanodes { "" } else { &self.context.identity.user };
-        let share = self.shares[index].get_or_init(|| self.client.load().share(lane, user));
-        let queue = self.queues[index].get_or_insert_with(|| Box::new(CallQueue::new(share)));
+        let origin = self.origins[index].get_or_init(|| {
+            Arc::new(Origin {
+                server: Arc::clone(self.server),
+                context: Arc::clone(self.context),
+                share: self.client.load().share(lane, user),
+                is_wrapped: self.transport.stream.wrapping.is_some(),
+            })
+        });
+        let queue = self.queues[index].get_or_insert_with(|| Box::new(CallQueue::new(origin)));
         queue.push(Request { header, frame, received: self.last_call, memory });
     }
 

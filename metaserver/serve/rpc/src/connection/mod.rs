@@ -1,7 +1,7 @@
 //! Serves a connection: the handshake, and then calls, each answered when it is finished.
 //!
 //! One task serves the whole connection. A call that waits blocks no thread, and later calls may
-//! finish before it.
+//! finish before it. A call that needs the disk moves to a task of its own.
 //!
 //! - [`handshake`]: everything up to the connection context, which names the user.
 //! - [`exchange`], [`authentication`]: its messages, and its course in a secure cluster.
@@ -30,6 +30,7 @@ mod wrapping;
 mod wrapping_tests;
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_load::Lane;
@@ -74,7 +75,7 @@ pub(crate) fn rejection(limit: usize) -> Vec<u8> {
 pub(crate) async fn serve(
     stream: TcpStream,
     connection: &Connection,
-    server: &RpcServer,
+    server: &Arc<RpcServer>,
     audience: Audience,
     shutdown: &CancellationToken,
 ) {
@@ -87,6 +88,7 @@ pub(crate) async fn serve(
     };
     let reason = match until_shutdown(shutdown, handshake).await {
         Some(Ok(Opening::Rpc(context))) => {
+            let context = Arc::new(context);
             let reason = calls::run(&mut transport, server, client, &context, shutdown).await;
             if reason.is_unprotected() {
                 Attempt::of(&context.identity).report(server, ip, &reason);

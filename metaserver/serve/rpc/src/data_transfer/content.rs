@@ -71,6 +71,7 @@ async fn load_applied(
     let retained = server.retained.get(file, Instant::now());
     let retained = retained.and_then(|content| part(content, claim.extent)).filter(is_located);
     let find = |view: &CommittedView<'_>| {
+        let retained = retained.clone();
         let Some(end) = view.file_end(file)? else {
             return Ok((retained.map_or(Source::Deleted, Source::Retained), length));
         };
@@ -90,7 +91,7 @@ async fn load_applied(
         };
         Ok((source, left))
     };
-    let (source, left) = server.backend.applied(find)?;
+    let (source, left) = server.backend.fetch(find).await?;
     let extent = Extent { length: left, ..claim.extent };
     let bytes = match source {
         Source::Retained(bytes) => return Ok(bytes.slice(..left as usize)),

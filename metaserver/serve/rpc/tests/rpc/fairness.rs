@@ -58,6 +58,19 @@ fn mkdirs() -> MkdirsRequestProto {
     MkdirsRequestProto { src: "/d".into(), ..Default::default() }
 }
 
+#[test]
+fn calls_pass_one_of_their_connection_that_waits_for_the_disk() {
+    let server = start(64 << 20);
+    let mut client = Client::new(&server, "ann");
+    let disk = server.backend.hold_next_query();
+    let cold = client.send_call(CLIENT, "msync", &());
+    disk.send(()).unwrap();
+    client.call("msync", &()).message::<()>();
+    client.call("mkdirs", &mkdirs()).message::<()>();
+    drop(disk);
+    writes_before(&mut client, cold);
+}
+
 fn writes_before(client: &mut Client, call: i32) -> i64 {
     loop {
         let response = client.receive().unwrap();

@@ -260,7 +260,8 @@ impl Fsck {
     /// Lists all lost blocks in one response. HDFS needs a request for each page.
     async fn list_corrupt(&self, out: &mut Output) -> Result<(), FsError> {
         let path = &self.options.path;
-        let mut lost = LostBlocks::new(&*self.backend, Walk::new(path), self.options.snapshots);
+        let mut lost =
+            LostBlocks::new(&*self.backend, Walk::new(path), self.options.snapshots).await;
         let mut rest = "no";
         while let Some(losses) = lost.next(&*self.backend, &self.caller).await? {
             for Loss { path, blocks } in losses {
