@@ -334,6 +334,7 @@ spec:
           (list "FollowingStopped" "warning" "15m" "following-stopped" "The edits of the HDFS that moves in do not arrive")
           (list "SnapshotScheduleFailing" "warning" "15m" "snapshot-schedule" "A snapshot schedule fails or is overdue")
           (list "Draining" "warning" "30m" "draining" "A drain rejects all changes")
+          (list "DataNodeLimitExceeded" "warning" "15m" "datanode-dead" "There are too many DataNodes or disks")
           (list "DataNodeStale" "warning" "15m" "datanode-dead" "A DataNode sends no heartbeats") }}
         - alert: Metafs{{ index . 0 }}
           expr: ({{ include "metafs-operator.ofLeader" (list $ (printf `metafs_health_problems{reason=%q}` (index . 0)) "2m") }}) > 0

@@ -68,6 +68,7 @@ REASONS = {
     "TooManyConnections": 10,
     "SecurityProblem": 5,
     "SafeMode": 30,
+    "DataNodeLimitExceeded": 15,
     "DataNodeStale": 15,
     "StoredBlocksUnreadable": 1,
     "BlockTransferFailing": 10,

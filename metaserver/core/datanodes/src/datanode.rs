@@ -1,47 +1,37 @@
 //! What a server knows about one DataNode.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::settings::{DatanodeSettings, Service};
-use metafs_namespace::storage_type::StorageType;
-use parking_lot::Mutex;
+use metafs_types::Machine;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::block_set::BlockSet;
+use crate::fleet::Index;
+use crate::locality::Position;
 use crate::orders::Orders;
-use crate::placement::{self, Candidate, DEFAULT_RACK};
+use crate::placement::DEFAULT_RACK;
 use crate::replicas::StorageNumber;
 use crate::rules::Standing;
-use crate::storage_types::Types;
-use crate::{AdminState, Registration, StorageKind, StorageReport};
+use crate::storages::Storages;
+use crate::{AdminState, Registration};
 
 /// Time without a heartbeat after which a DataNode is stale
 /// (`dfs.namenode.stale.datanode.interval`).
 pub const STALE_AFTER: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
-pub(crate) struct Storage {
-    pub report: StorageReport,
-    /// `None`: its replicas are not recorded, because it has failed or there are too many storages.
-    pub number: Option<StorageNumber>,
-}
-
-/// Blocks that were placed on a DataNode, and that it has not reported yet.
-#[derive(Clone, Copy, Debug, Default)]
-struct Scheduled {
-    blocks: u64,
-    bytes: u64,
-}
-
-#[derive(Debug)]
 pub(crate) struct Datanode {
+    pub index: Index,
     pub registration: Registration,
-    /// By id.
-    pub storages: BTreeMap<String, Storage>,
+    pub storages: Storages,
+    /// Disks of its last heartbeat that are beyond a limit.
+    pub ignored_disks: usize,
+    /// See [`crate::ReplicaFinder::encode`].
+    pub encoded: OnceLock<Vec<u8>>,
     pub transfers: u32,
     pub failed_volumes: u32,
     /// The time of its last heartbeat, or of its registration.
@@ -71,9 +61,8 @@ pub(crate) struct Datanode {
     pub rack: Arc<str>,
     pub service: Service,
     dead_after: Duration,
-    /// Those before and after the last heartbeat. The DataNode may not have reserved space for
-    /// either when it sent that one. For each of [`StorageType::ALL`].
-    scheduled: Mutex<[[Scheduled; 2]; 5]>,
+    /// The machine with its IP address.
+    pub machine: Option<Arc<Machine>>,
     /// Blocks that the Balancer has moved away from here, and that are not deleted yet.
     pub moved: BlockSet,
     /// The highest block id and generation stamp that it has reported since it registered.
@@ -88,13 +77,16 @@ pub(crate) struct Datanode {
 
 impl Datanode {
     /// The caller must [`Self::configure`] it.
-    pub fn new(registration: Registration, now: Instant) -> Self {
+    pub fn new(index: Index, registration: Registration, now: Instant) -> Self {
         Self {
             seed: xxh3_64(registration.uuid.as_bytes()),
             moved: BlockSet::default(),
             highest: Counters::default(),
             registration,
-            storages: BTreeMap::new(),
+            index,
+            storages: Storages::default(),
+            ignored_disks: 0,
+            encoded: OnceLock::new(),
             transfers: 0,
             failed_volumes: 0,
             last_seen: now,
@@ -112,7 +104,7 @@ impl Datanode {
             rack: DEFAULT_RACK.into(),
             service: Service::InService,
             dead_after: Duration::MAX,
-            scheduled: Mutex::default(),
+            machine: None,
             keys_sent: None,
             orders: Orders::default(),
         }
@@ -144,9 +136,6 @@ impl Datanode {
 
     pub fn heartbeat(&mut self, transfers: u32, now: Instant) {
         (self.transfers, self.last_seen, self.is_replaced) = (transfers, now, false);
-        for [before, after] in self.scheduled.get_mut() {
-            *before = std::mem::take(after);
-        }
     }
 
     /// Applies the settings. Entries with a port come before those without.
@@ -181,6 +170,15 @@ impl Datanode {
         !self.is_live(now) || self.silence(now) >= STALE_AFTER
     }
 
+    pub fn is_in_service(&self, now: Instant) -> bool {
+        self.is_live(now) && self.service == Service::InService
+    }
+
+    /// Returns the times at which its silence makes it stale and dead.
+    pub fn deadlines(&self) -> impl Iterator<Item = Instant> {
+        [STALE_AFTER, self.dead_after].into_iter().filter_map(|own| self.last_seen.checked_add(own))
+    }
+
     pub fn standing(&self, now: Instant) -> Standing {
         Standing {
             rack: self.rack.clone(),
@@ -201,47 +199,12 @@ impl Datanode {
         }
     }
 
-    /// Returns this DataNode as a candidate for a new block.
-    pub fn candidate(&self, block_size: u64, types: &Types, now: Instant) -> Candidate<'_> {
-        let storage = |storage_type: StorageType| {
-            let [before, after] = self.scheduled.lock()[storage_type as usize];
-            let scheduled = before.bytes.saturating_add(after.bytes);
-            placement::choose_storage(self.reports(), storage_type, block_size, scheduled)
-        };
-        Candidate {
-            registration: &self.registration,
+    pub fn position(&self) -> Position<'_> {
+        Position {
+            address: self.registration.ip,
+            machine: self.machine.as_deref(),
             rack: &self.rack,
-            distance: None,
-            transfers: self.transfers,
-            is_stale: self.is_stale(now),
-            storages: StorageType::ALL.map(|own| types.allows(own).then(|| storage(own))?),
         }
-    }
-
-    /// Records that a block will be written here.
-    pub fn schedule(&self, kind: StorageKind, block_size: u64) {
-        let Some(storage_type) = kind.storage_type() else { return };
-
-        let [_, Scheduled { blocks, bytes }] = &mut self.scheduled.lock()[storage_type as usize];
-        (*blocks, *bytes) = (*blocks + 1, bytes.saturating_add(block_size));
-    }
-
-    /// Records that a block was written here. Otherwise many small files would seem to fill it.
-    pub fn unschedule(&mut self, kind: StorageKind) {
-        let Some(storage_type) = kind.storage_type() else { return };
-        let parts = &mut self.scheduled.get_mut()[storage_type as usize];
-        if let Some(oldest) = parts.iter_mut().find(|part| part.blocks > 0) {
-            oldest.bytes -= oldest.bytes / oldest.blocks;
-            oldest.blocks -= 1;
-        }
-    }
-
-    pub fn reports(&self) -> impl Iterator<Item = &StorageReport> {
-        self.storages.values().map(|storage| &storage.report)
-    }
-
-    pub fn has(&self, kind: StorageKind) -> bool {
-        self.reports().any(|report| report.kind == kind && !report.failed)
     }
 
     pub fn numbers(&self) -> impl Iterator<Item = StorageNumber> {

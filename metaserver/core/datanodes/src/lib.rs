@@ -10,6 +10,8 @@
 //! - [`complete`]: the decisions about the complete time of the backup.
 //! - `rules`: the decisions of the manager. Pure.
 //! - [`replicas`]: which storages have a replica of a block, in a few bytes for each block.
+//! - `fleet`: the DataNodes, with indexes and running totals.
+//! - `reservations`: the room for replicas that are on their way.
 //! - [`placement`]: chooses storages for a new block. Pure.
 //! - [`storage_types`]: which types these storages may have. Pure.
 //! - `locality`: how far a client is from a DataNode. Pure.
@@ -20,6 +22,7 @@ mod block_set;
 mod commands;
 pub mod complete;
 mod datanode;
+mod fleet;
 mod job_board;
 mod leases;
 mod leftovers;
@@ -33,24 +36,27 @@ pub mod placement;
 mod registry;
 pub mod replicas;
 pub mod report;
+mod reservations;
 mod rules;
 mod state;
 mod storage_numbers;
 pub mod storage_types;
+mod storages;
 
 use std::net::IpAddr;
 
-use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::{Block, Target};
 
 pub use block_scan::BlockScan;
 pub use block_set::BlockSet;
 pub use datanode::STALE_AFTER;
+pub use fleet::DatanodeCounts;
 pub use job_board::{BackupFacts, BackupReport, Lane};
 pub use locality::{Distance, MachinesError};
 pub use manager::{Manager, Outcome, Progress};
 pub use metafs_types::{AdminState, BlocksStatus, ExternalAddress};
 pub use registry::Datanodes;
-pub use registry::finder::ReplicaFinder;
+pub use registry::finder::{EncodedLocation, ReplicaFinder};
 pub use registry::move_in::MoveCounts;
 pub use registry::move_out::AbsentBlocks;
 pub use registry::network::{External, Route};
@@ -244,11 +250,18 @@ pub struct Location {
     pub is_corrupt: bool,
 }
 
+impl Location {
+    /// Returns the form that the namespace stores.
+    pub fn target(&self) -> Target {
+        Target { datanode: self.datanode.registration.uuid.clone(), storage: self.storage.clone() }
+    }
+}
+
 /// A DataNode with its totals.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DatanodeInfo {
     pub registration: Registration,
-    pub storages: Vec<StorageReport>,
+    pub storages: std::sync::Arc<[StorageReport]>,
     pub transfers: u32,
     pub failed_volumes: u32,
     /// Time since the last heartbeat, ms.

@@ -66,37 +66,61 @@ impl Machines {
     pub fn get(&self, address: IpAddr) -> Option<&Arc<Machine>> {
         self.by_address.get(&address)
     }
+}
 
-    /// Returns the distance to the DataNode with this address and rack.
-    pub fn distance(&self, client: &Position, address: IpAddr, rack: &str) -> Distance {
-        let both = client.machine.as_ref().and_then(|own| Some((own, self.get(address)?)));
-        match both {
-            _ if address == client.address => Distance::SameAddress,
-            Some((own, other)) if Arc::ptr_eq(own, other) => Distance::SameMachine,
+/// Where a client or a DataNode is.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Position<'a> {
+    pub address: IpAddr,
+    pub machine: Option<&'a Machine>,
+    /// Empty if it is unknown.
+    pub rack: &'a str,
+}
+
+/// A part of the network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum Area<'a> {
+    Address(IpAddr),
+    /// Only the identity of the machine counts.
+    Machine(*const Machine),
+    /// The racks at and below a path, in one zone or in all.
+    Racks(Option<&'a str>, &'a str),
+}
+
+impl Area<'_> {
+    pub const EVERYWHERE: Self = Self::Racks(None, "");
+}
+
+impl<'a> Position<'a> {
+    pub fn distance(self, datanode: Position<'_>) -> Distance {
+        match self.machine.zip(datanode.machine) {
+            _ if datanode.address == self.address => Distance::SameAddress,
+            Some((own, other)) if std::ptr::eq(own, other) => Distance::SameMachine,
             Some((own, other)) if own.zone.is_some() && own.zone == other.zone => {
-                Distance::SameZone(client.levels_to(rack))
+                Distance::SameZone(self.levels_to(datanode.rack))
             }
-            _ => Distance::Elsewhere(client.levels_to(rack)),
+            _ => Distance::Elsewhere(self.levels_to(datanode.rack)),
         }
     }
-}
 
-/// Where a client is.
-#[derive(Clone, Debug)]
-pub(crate) struct Position {
-    pub address: IpAddr,
-    pub machine: Option<Arc<Machine>>,
-    /// The rack of a DataNode with the client's address. It counts if there is no machine.
-    pub rack: Option<Arc<str>>,
-}
+    /// Returns the areas that contain this position. Each adds the DataNodes of the next distance.
+    pub fn areas(self) -> impl Iterator<Item = Area<'a>> {
+        let (rack, zone) = (self.rack, self.machine.and_then(|own| own.zone.as_deref()));
+        let racks = zone.map(Some).into_iter().chain([None]).flat_map(move |zone| {
+            let ends = [rack.len()].into_iter().chain(rack.rmatch_indices('/').map(|(at, _)| at));
+            ends.filter(|end| *end > 0).chain([0]).map(move |end| Area::Racks(zone, &rack[..end]))
+        });
+        let machine = self.machine.map(|own| Area::Machine(std::ptr::from_ref(own)));
+        [Area::Address(self.address)].into_iter().chain(machine).chain(racks)
+    }
 
-impl Position {
-    /// The levels of the client's rack that `other` does not share: 1 from /a/b to /a/c.
-    fn levels_to(&self, other: &str) -> usize {
-        let of_machine = self.machine.as_ref().and_then(|machine| machine.rack.as_deref());
-        let Some(own) = of_machine.or(self.rack.as_deref()) else { return 0 };
-        let shared = own.split('/').zip(other.split('/')).take_while(|(a, b)| a == b).count();
-        own.split('/').count() - shared
+    /// The levels of this rack that `other` does not share: 1 from /a/b to /a/c.
+    fn levels_to(self, other: &str) -> usize {
+        if self.rack.is_empty() {
+            return 0;
+        }
+        let shared = self.rack.split('/').zip(other.split('/')).take_while(|(a, b)| a == b).count();
+        self.rack.split('/').count() - shared
     }
 }
 
@@ -132,7 +156,12 @@ mod tests {
         let mut known = Machines::default();
         let nodes = [("n1", "a", &[1, 2][..]), ("n2", "a", &[3]), ("n3", "b", &[4])];
         known.apply(update(None, &nodes)).unwrap();
-        let client = Position { address: ip(1), machine: known.get(ip(1)).cloned(), rack: None };
+        let position = |at: u8, rack: &'static str| Position {
+            address: ip(at),
+            machine: known.get(ip(at)).map(|own| &**own),
+            rack,
+        };
+        let client = position(1, "/a/n1");
         let nearest_first = [
             (1, "/x"),
             (2, "/x"),
@@ -142,7 +171,7 @@ mod tests {
             (9, "/a/n9"),
             (4, "/b/n1"),
         ];
-        let distances = nearest_first.map(|(at, rack)| known.distance(&client, ip(at), rack));
+        let distances = nearest_first.map(|(at, rack)| client.distance(position(at, rack)));
         assert!(distances.is_sorted_by(|near, far| near < far), "{distances:?}");
     }
 

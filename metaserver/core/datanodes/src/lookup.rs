@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::{FileBlock, Target};
-use metafs_namespace::settings::Service;
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
 use rand::Rng;
@@ -14,11 +13,11 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::datanode::Datanode;
 use crate::locality::Position;
-use crate::placement::{self, Choice};
+use crate::placement::{self, Choice, Policy};
 use crate::rules::Holder;
 use crate::state::State;
 use crate::storage_types::{Fallback, Types};
-use crate::{DatanodeInfo, Location, ReplicaState, StorageKind, StorageReport};
+use crate::{DatanodeCounts, DatanodeInfo, Location, ReplicaState, StorageKind, StorageReport};
 
 /// Time in which running DataNodes find a server that has started.
 const REGISTRATION_TIME: Duration = Duration::from_secs(10);
@@ -33,32 +32,36 @@ impl State {
     }
 
     pub fn in_service(&self, now: Instant) -> impl Iterator<Item = &Datanode> {
-        self.live_datanodes(now).filter(|datanode| datanode.service == Service::InService)
+        self.datanodes.values().filter(move |datanode| datanode.is_in_service(now))
+    }
+
+    pub fn counts(&self, now: Instant) -> DatanodeCounts {
+        self.datanodes.tally(now).counts
     }
 
     /// Whether the DataNodes in service are in several racks.
     pub fn has_racks(&self, now: Instant) -> bool {
-        let mut racks = self.in_service(now).map(|datanode| &datanode.rack);
-        racks.next().is_some_and(|first| racks.any(|rack| rack != first))
+        self.datanodes.tally(now).racks() > 1
     }
 
-    /// Finds a client. Without `needs_rack`, it does not search for a DataNode with its address.
-    pub fn position(&self, address: IpAddr, needs_rack: bool) -> Position {
-        let machine = self.machines.get(address).cloned();
-        let find = || self.datanodes.values().find(|datanode| datanode.registration.ip == address);
-        let local = (needs_rack && machine.is_none()).then(find).flatten();
-        Position { address, machine, rack: local.map(|datanode| datanode.rack.clone()) }
+    /// Finds a client. On an unknown machine, it has the rack of a DataNode with its address.
+    pub fn position(&self, address: IpAddr) -> Position<'_> {
+        let machine = self.machines.get(address).map(|own| &**own);
+        let rack = match machine {
+            Some(machine) => machine.rack.as_deref(),
+            None => self.datanodes.with_address(address).map(|datanode| &*datanode.rack),
+        };
+        Position { address, machine, rack: rack.unwrap_or_default() }
     }
 
     /// Returns the highest block id and generation stamp that live DataNodes have reported.
     pub fn highest(&self, now: Instant) -> Counters {
-        self.live_datanodes(now).map(|d| d.highest).fold(Counters::default(), Counters::max)
+        self.datanodes.tally(now).highest
     }
 
     pub fn awaits_reports(&self, now: Instant) -> bool {
-        let is_due = |datanode: &Datanode| !datanode.is_known && !datanode.is_stale(now);
         now < self.started + REGISTRATION_TIME
-            || (now < self.last_awaited + REPORT_TIME && self.datanodes.values().any(is_due))
+            || (now < self.last_awaited + REPORT_TIME && self.counts(now).awaited > 0)
     }
 
     /// Whether a DataNode that has not registered yet may still come. Later it would count as dead.
@@ -72,7 +75,7 @@ impl State {
             let (datanode, storage) = self.storage(number)?;
             Some(Holder {
                 storage: number,
-                kind: storage.report.kind,
+                kind: storage.kind,
                 replica,
                 standing: datanode.standing(now),
                 is_deleting: datanode.orders.is_deleting(&replica),
@@ -110,7 +113,7 @@ impl State {
         let ms = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         DatanodeInfo {
             registration: datanode.registration.clone(),
-            storages: datanode.storages.values().map(|storage| storage.report.clone()).collect(),
+            storages: datanode.storages.reports().clone(),
             transfers: datanode.transfers,
             failed_volumes: datanode.failed_volumes,
             silent_ms: ms(datanode.silence(now)),
@@ -124,53 +127,58 @@ impl State {
         }
     }
 
-    fn location(&self, datanode: &Datanode, storage: &StorageReport, now: Instant) -> Location {
-        Location {
-            datanode: self.info(datanode, now),
-            storage: storage.storage.clone(),
-            kind: storage.kind,
-            is_corrupt: false,
-        }
+    fn location(
+        &self,
+        datanode: &Datanode,
+        storage: &str,
+        kind: StorageKind,
+        now: Instant,
+    ) -> Location {
+        let datanode = self.info(datanode, now);
+        Location { datanode, storage: storage.to_owned(), kind, is_corrupt: false }
     }
 
     pub fn locate(&self, holder: &Holder, now: Instant) -> Option<Location> {
         let (datanode, storage) = self.storage(holder.storage)?;
-        Some(self.location(datanode, &storage.report, now))
+        Some(self.location(datanode, self.storage_id(holder.storage), storage.kind, now))
     }
 
     /// `None`: the DataNode is not registered.
     pub fn locate_target(&self, target: &Target, now: Instant) -> Option<Location> {
         let datanode = self.datanodes.get(&target.datanode)?;
-        let storage = datanode.storages.get(&target.storage);
-        Some(Location {
-            datanode: self.info(datanode, now),
-            storage: target.storage.clone(),
-            kind: storage.map(|storage| storage.report.kind).unwrap_or_default(),
-            is_corrupt: false,
-        })
+        let kind = datanode.storages.get(&target.storage).map(|storage| storage.kind);
+        Some(self.location(datanode, &target.storage, kind.unwrap_or_default(), now))
     }
 
-    /// Chooses DataNodes for new replicas of a block, and reserves room on them.
+    /// Chooses DataNodes for new replicas of a block; see [`Policy::new`].
     pub fn choose(
         &self,
         request: &placement::Request,
+        is_fit: &dyn Fn(&Datanode) -> bool,
         rng: &mut impl Rng,
         now: Instant,
     ) -> Vec<Location> {
-        let request = &*self.adapt(request, now);
-        let candidate = |own| Datanode::candidate(own, request.block_size, &request.types, now);
-        let mut candidates = Vec::from_iter(self.in_service(now).map(candidate));
-        if let Some(writer) = request.writer.map(|address| self.position(address, true)) {
-            for own in &mut candidates {
-                own.distance = Some(self.machines.distance(&writer, own.registration.ip, own.rack));
-            }
-        }
-        let location = |(registration, storage): Choice<'_>| {
-            let datanode = self.datanodes.get(&registration.uuid)?;
-            datanode.schedule(storage.kind, request.block_size);
-            Some(self.location(datanode, storage, now))
+        let request = self.adapt(request, now);
+        let tally = self.datanodes.tally(now);
+        let policy = Policy::new(self, &tally, &request, is_fit, now);
+        let location = |Choice { datanode, storage }: Choice<'_>| {
+            self.location(datanode, &storage.storage, storage.kind, now)
         };
-        placement::choose(request, candidates, rng).into_iter().filter_map(location).collect()
+        policy.choose(rng).into_iter().map(location).collect()
+    }
+
+    /// Returns a DataNode's storage of the first of these types that has room for a block.
+    pub fn room_on<'a>(
+        &self,
+        datanode: &'a Datanode,
+        types: &[StorageType],
+        block_size: u64,
+    ) -> Option<&'a StorageReport> {
+        let reports = datanode.storages.reports();
+        types.iter().find_map(|&own| {
+            let reserved = self.reservations.bytes(datanode.index, own);
+            placement::choose_storage(reports.iter(), own, block_size, reserved)
+        })
     }
 
     /// Lets COLD use DISK in a cluster without ARCHIVE. Otherwise the end of tiering would leave its
@@ -181,9 +189,7 @@ impl State {
         now: Instant,
     ) -> Cow<'r, placement::Request> {
         let mut request = Cow::Borrowed(request);
-        if request.types.policy == StoragePolicy::Cold
-            && !self.live_datanodes(now).any(|datanode| datanode.has(StorageKind::Archive))
-        {
+        if request.types.policy == StoragePolicy::Cold && self.counts(now).with_archive == 0 {
             request.to_mut().types.cold_on_disk = true;
         }
         request
@@ -197,16 +203,23 @@ impl State {
         now: Instant,
     ) -> bool {
         let request = self.adapt(request, now);
-        let reports = self.storage(holder.storage).into_iter().flat_map(|(own, _)| own.reports());
-        reports.filter_map(|report| report.kind.storage_type()).any(|own| request.types.allows(own))
+        let all =
+            self.storage(holder.storage).into_iter().flat_map(|(own, _)| own.storages.values());
+        all.filter_map(|storage| storage.kind.storage_type()).any(|own| request.types.allows(own))
     }
 
     /// Returns a type that a failed request wants, if a DataNode could serve it with another type.
-    pub fn lacking_type(&self, request: &placement::Request, now: Instant) -> Option<StorageType> {
+    pub fn lacking_type(
+        &self,
+        request: &placement::Request,
+        is_fit: &dyn Fn(&Datanode) -> bool,
+        now: Instant,
+    ) -> Option<StorageType> {
         let any = Types { fallback: Fallback::Any, ..Types::default() };
         let has_room = |datanode: &Datanode| {
             let uuid = &datanode.registration.uuid;
-            datanode.candidate(request.block_size, &any, now).storage(&StorageType::ALL).is_some()
+            self.room_on(datanode, any.fallbacks(), request.block_size).is_some()
+                && is_fit(datanode)
                 && !request.excluded.contains(uuid)
                 && !request.existing.contains(uuid)
         };

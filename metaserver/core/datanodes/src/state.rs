@@ -2,31 +2,29 @@
 
 mod shared_reports;
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
+use std::sync::Arc;
 use std::time::Instant;
 
-use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::settings::DatanodeSettings;
-use metafs_types::MAX_DATANODE_REPLICAS;
+use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODE_REPLICAS, MAX_DATANODES};
 
 use crate::block_set::BlockSet;
-use crate::datanode::{Datanode, STALE_AFTER, Storage};
+use crate::datanode::{Datanode, STALE_AFTER};
+use crate::fleet::Fleet;
 use crate::leases::ReportLeases;
 use crate::leftovers::{Inventory, Leftovers, Sweep};
 use crate::orders::{Leadership, Orders};
 use crate::replicas::{ReplicaMap, StorageNumber};
 use crate::report::ReportError;
+use crate::reservations::{Purpose, Reservations, Room};
 use crate::rules::{self, Holder};
 use crate::storage_numbers::{StorageId, StorageNumbers};
+use crate::storages::{Storage, Storages};
 use crate::{
     NotRegistered, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind, StorageReport,
 };
-
-/// Limit of DataNodes.
-const MAX_DATANODES: usize = 10_000;
-
-/// Limit of storages of a DataNode.
-const MAX_STORAGES: usize = 100;
 
 /// Limit of the length of a UUID, a host name, and a storage id, bytes.
 const MAX_NAME: usize = 255;
@@ -81,9 +79,13 @@ pub(crate) struct State {
     /// See [`crate::Datanodes::has_storage_types`].
     pub has_types: bool,
     pub machines: crate::locality::Machines,
-    pub external: std::sync::Arc<crate::External>,
-    /// By UUID.
-    pub datanodes: BTreeMap<String, Datanode>,
+    pub external: Arc<crate::External>,
+    /// The host names that have no external address yet.
+    pub pending_hosts: Vec<String>,
+    pub datanodes: Fleet,
+    /// When a DataNode was last rejected because there are too many.
+    pub last_rejected: Option<Instant>,
+    pub reservations: Reservations,
     numbers: StorageNumbers,
     pub replicas: ReplicaMap,
     /// [`Self::storage`] and [`Self::replicas_of`] hide them.
@@ -114,7 +116,10 @@ impl State {
             has_types: false,
             machines: Default::default(),
             external: Default::default(),
-            datanodes: BTreeMap::new(),
+            pending_hosts: Vec::new(),
+            datanodes: Fleet::default(),
+            last_rejected: None,
+            reservations: Reservations::default(),
             numbers: StorageNumbers::default(),
             replicas: ReplicaMap::default(),
             leftovers: Leftovers::default(),
@@ -130,6 +135,7 @@ impl State {
     pub fn set_term(&mut self, term: Option<u64>) {
         self.leadership = term.map(|term| Leadership { term, ..Leadership::default() });
         self.unconfirmed = BlockSet::default();
+        self.reservations = Reservations::default();
         self.datanodes.values_mut().for_each(|datanode| datanode.orders = Orders::default());
     }
 
@@ -144,31 +150,82 @@ impl State {
         }
         if self.datanodes.len() >= MAX_DATANODES && !self.datanodes.contains_key(&registration.uuid)
         {
-            let dead = self.datanodes.values().filter(|datanode| !datanode.is_live(now));
-            let oldest = dead.min_by_key(|datanode| datanode.last_seen);
-            let uuid = oldest.map(|datanode| datanode.registration.uuid.clone());
-            let removed = uuid.and_then(|uuid| self.datanodes.remove(&uuid));
-            self.retire(removed.ok_or(RegistrationError::TooManyDatanodes)?.numbers());
+            let Some(uuid) = self.longest_dead(now) else {
+                self.last_rejected = Some(now);
+                return Err(RegistrationError::TooManyDatanodes);
+            };
+            self.remove(&uuid);
         }
         if self.datanodes.is_empty() {
             (self.started, self.last_awaited) = (now, now);
         }
         // A DataNode that has lost its disks returns with another UUID.
-        for Datanode { registration: other, is_replaced, .. } in self.datanodes.values_mut() {
-            *is_replaced |= other.data_port == registration.data_port
-                && other.host_name == registration.host_name;
+        let Registration { host_name, data_port, .. } = &registration;
+        let named = self.datanodes.named(&format!("{host_name}:{data_port}"));
+        let former = named.filter(|other| other.registration.host_name == *host_name);
+        let former = Vec::from_iter(former.map(|other| other.index));
+        for index in former {
+            if let Some(other) = self.datanodes.at_mut(index) {
+                other.is_replaced = true;
+            }
         }
-        let entry = self.datanodes.entry(registration.uuid.clone());
-        let datanode = entry.or_insert_with(|| Datanode::new(registration.clone(), now));
-        datanode.register(registration, now);
+        let datanode = self.datanodes.register(registration, now);
         datanode.configure(&self.settings);
+        datanode.machine = self.machines.get(datanode.registration.ip).cloned();
+        self.reservations.release_datanode(datanode.index);
         Ok(())
+    }
+
+    /// Returns the UUID of the dead DataNode that has been silent for the longest time.
+    fn longest_dead(&self, now: Instant) -> Option<String> {
+        if self.counts(now).live == self.datanodes.len() {
+            return None;
+        }
+        let dead = self.datanodes.values().filter(|datanode| !datanode.is_live(now));
+        dead.min_by_key(|own| own.last_seen).map(|own| own.registration.uuid.clone())
+    }
+
+    fn remove(&mut self, uuid: &str) {
+        if let Some(datanode) = self.datanodes.remove(uuid) {
+            self.reservations.release_datanode(datanode.index);
+            self.retire(datanode.numbers());
+        }
+    }
+
+    /// Call it after a change of the machines.
+    pub fn assign_machines(&mut self) {
+        let machines = &self.machines;
+        let has_moved = |own: &Datanode| {
+            own.machine.as_ref().map(Arc::as_ptr)
+                != machines.get(own.registration.ip).map(Arc::as_ptr)
+        };
+        for datanode in self.datanodes.select_mut(has_moved) {
+            datanode.machine = machines.get(datanode.registration.ip).cloned();
+        }
+    }
+
+    /// Reserves room for a block on those of its targets that have not reported it.
+    pub fn reserve(&mut self, id: u64, targets: &[Target], bytes: u64, purpose: Purpose) {
+        for target in targets {
+            let Some(datanode) = self.datanodes.get(&target.datanode) else { continue };
+            let storages = &datanode.storages;
+            let is_reported =
+                self.replicas_of(id).any(|(at, _)| storages.with_number(at).is_some());
+            let storage = storages.get(&target.storage).filter(|_| !is_reported);
+            if let Some(storage_type) = storage.and_then(|own| own.kind.storage_type()) {
+                self.reservations.reserve(
+                    id,
+                    datanode.index,
+                    Room { purpose, storage_type, bytes },
+                );
+            }
+        }
     }
 
     pub fn heartbeat(
         &mut self,
         uuid: &str,
-        reports: Vec<StorageReport>,
+        mut reports: Vec<StorageReport>,
         transfers: u32,
         failed_volumes: u32,
         now: Instant,
@@ -179,32 +236,35 @@ impl State {
         }
         datanode.heartbeat(transfers, now);
         datanode.failed_volumes = failed_volumes;
+        let index = datanode.index;
+        self.reservations.heartbeat(index);
 
-        let mut missing = std::mem::take(&mut datanode.storages);
-        let mut gone = Vec::new();
         let count = reports.len();
-        let is_short = |report: &StorageReport| report.storage.len() <= MAX_NAME;
-        for report in reports.into_iter().filter(is_short).take(MAX_STORAGES) {
-            self.has_types |= report.kind != StorageKind::Disk;
-            let id = report.storage.clone();
-            let mut number = missing.remove(&id).and_then(|storage| storage.number);
+        reports.retain(|report| report.storage.len() <= MAX_NAME);
+        reports.truncate(MAX_DATANODE_DISKS);
+        self.has_types |= reports.iter().any(|report| report.kind != StorageKind::Disk);
+        let storages = Storages::new(reports, |report| {
             if report.failed {
-                gone.extend(number.take());
-            } else if number.is_none() {
-                let id = StorageId { datanode: uuid.to_owned(), storage: id.clone() };
-                number = self.numbers.assign(id);
+                return None;
             }
-            let duplicate = datanode.storages.insert(id, Storage { report, number });
-            gone.extend(duplicate.and_then(|storage| storage.number));
-        }
-        if datanode.storages.len() < count {
+            datanode.storages.get(&report.storage).and_then(|known| known.number).or_else(|| {
+                let storage = report.storage.clone();
+                self.numbers.assign(StorageId { datanode: uuid.to_owned(), index, storage })
+            })
+        });
+        let failed = storages.reports().iter().filter(|report| report.failed).count();
+        let ignored = count - failed - storages.values().filter_map(|own| own.number).count();
+        if ignored > datanode.ignored_disks {
             tracing::warn!(
                 datanode = uuid,
+                ignored,
                 "storages of a DataNode are ignored: their ids are too long or not unique, or \
-                 there are more than {MAX_STORAGES}"
+                 there are more than {MAX_DATANODE_DISKS}"
             );
         }
-        gone.extend(missing.into_values().filter_map(|storage| storage.number));
+        let gone =
+            Vec::from_iter(datanode.numbers().filter(|at| storages.with_number(*at).is_none()));
+        (datanode.storages, datanode.ignored_disks) = (storages, ignored);
         if !gone.is_empty() {
             let storages: Vec<_> = gone.iter().filter_map(|n| self.numbers.storage(*n)).collect();
             tracing::warn!(?storages, "storages have failed or are missing, with their replicas");
@@ -214,15 +274,14 @@ impl State {
     }
 
     pub fn forget_replaced(&mut self, now: Instant) {
-        let mut gone = Vec::new();
-        for (uuid, datanode) in
-            self.datanodes.extract_if(.., |_, d| d.is_replaced && d.silence(now) >= STALE_AFTER)
-        {
-            gone.extend(datanode.numbers());
+        let gone =
+            self.datanodes.values().filter(|d| d.is_replaced && d.silence(now) >= STALE_AFTER);
+        let gone = Vec::from_iter(gone.map(|datanode| datanode.registration.uuid.clone()));
+        for uuid in gone {
+            self.remove(&uuid);
             self.replaced.push_front(uuid);
             self.replaced.truncate(MAX_DATANODES);
         }
-        self.retire(gone);
     }
 
     /// Ends full reports of storages that are gone, and queues the removal of their replicas.
@@ -262,18 +321,25 @@ impl State {
         if let Some(storage) = datanode.storages.get(storage) {
             return Ok(storage.number);
         }
-        if storage.len() > MAX_NAME || datanode.storages.len() >= MAX_STORAGES {
+        if storage.len() > MAX_NAME || datanode.storages.reports().len() >= MAX_DATANODE_DISKS {
             tracing::warn!(
                 datanode = uuid,
                 "a report is ignored: the id of its storage is too long, or the DataNode has more \
-                 than {MAX_STORAGES} storages"
+                 than {MAX_DATANODE_DISKS} storages"
             );
             return Ok(None);
         }
-        let id = StorageId { datanode: uuid.to_owned(), storage: storage.to_owned() };
+        let id = StorageId {
+            datanode: uuid.to_owned(),
+            index: datanode.index,
+            storage: storage.to_owned(),
+        };
         let number = self.numbers.assign(id);
         let report = StorageReport { storage: storage.to_owned(), kind, ..Default::default() };
-        datanode.storages.insert(storage.to_owned(), Storage { report, number });
+        let known = &datanode.storages;
+        let reports = known.reports().iter().cloned().chain([report]).collect();
+        datanode.storages =
+            Storages::new(reports, |own| known.get(&own.storage).map_or(number, |old| old.number));
         Ok(number)
     }
 
@@ -301,8 +367,10 @@ impl State {
             let id = replica.block;
             let is_known = self.replicas.replicas(id).any(|(other, _)| other == storage);
             if *event == ReplicaEvent::Received {
-                datanode.unschedule(kind);
+                self.reservations.release(id, datanode.index);
                 self.unconfirmed.remove(id);
+            } else if *event == ReplicaEvent::Receiving {
+                self.reservations.begin(id, datanode.index);
             }
             match event {
                 ReplicaEvent::Deleted if is_known => {
@@ -449,10 +517,12 @@ impl State {
 
     /// Returns the storage with a number, and its DataNode. `None`: it is gone.
     pub fn storage(&self, number: StorageNumber) -> Option<(&Datanode, &Storage)> {
-        let id = self.numbers.storage(number)?;
-        let datanode = self.datanodes.get(&id.datanode)?;
-        let storage = datanode.storages.get(&id.storage)?;
-        (storage.number == Some(number)).then_some((datanode, storage))
+        let datanode = self.datanodes.at(self.numbers.storage(number)?.index)?;
+        Some((datanode, datanode.storages.with_number(number)?))
+    }
+
+    pub fn storage_id(&self, number: StorageNumber) -> &str {
+        self.numbers.storage(number).map_or("", |id| &id.storage)
     }
 
     /// Returns the UUID of a holder's DataNode.

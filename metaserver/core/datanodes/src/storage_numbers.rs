@@ -1,5 +1,6 @@
 //! Gives storages the numbers under which [`ReplicaMap`](crate::replicas::ReplicaMap) knows them.
 
+use crate::fleet::Index;
 use crate::replicas::{MAX_STORAGE_NUMBER, StorageNumber};
 
 /// A storage of a DataNode.
@@ -7,6 +8,8 @@ use crate::replicas::{MAX_STORAGE_NUMBER, StorageNumber};
 pub(crate) struct StorageId {
     /// The UUID of the DataNode.
     pub datanode: String,
+    /// The index that the DataNode had. Another one may have it now.
+    pub index: Index,
     pub storage: String,
 }
 
@@ -82,7 +85,7 @@ mod tests {
     use super::*;
 
     fn id(storage: usize) -> StorageId {
-        StorageId { datanode: "uuid".into(), storage: storage.to_string() }
+        StorageId { datanode: "uuid".into(), index: 0, storage: storage.to_string() }
     }
 
     #[test]

@@ -10,6 +10,12 @@ use crate::Redundancy;
 /// Limit of the replicas that a server records for one DataNode.
 pub const MAX_DATANODE_REPLICAS: u64 = 50_000_000;
 
+/// Limit of the DataNodes that can register with a server.
+pub const MAX_DATANODES: usize = 20_000;
+
+/// Limit of the disks of one DataNode. A server ignores further ones.
+pub const MAX_DATANODE_DISKS: usize = 256;
+
 /// The answer to `GET /v1/datanodes`. Each server answers from the reports that it has received.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -99,6 +99,10 @@ pub struct StorageTotals {
     pub dead: u64,
     /// Failed disks of live DataNodes.
     pub failed_disks: u64,
+    /// Disks of live DataNodes that are beyond a limit, so that their replicas are not recorded.
+    pub ignored_disks: u64,
+    /// A DataNode could not register in the last ten minutes, because there are too many.
+    pub rejects_data_nodes: bool,
     /// Size of the live DataNodes that are in service, in bytes.
     pub capacity: u64,
     /// The part of it that replicas take.

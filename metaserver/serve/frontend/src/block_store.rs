@@ -93,7 +93,7 @@ fn location(worker: SocketAddr, alias: usize) -> Location {
     };
     let datanode = DatanodeInfo {
         registration,
-        storages: Vec::new(),
+        storages: Default::default(),
         transfers: 0,
         failed_volumes: 0,
         silent_ms: 0,

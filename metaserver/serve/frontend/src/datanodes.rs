@@ -15,7 +15,7 @@ impl Space {
         let (known, now) = (backend.datanodes(), Instant::now());
         let total = known.capacity_in_service(now);
         match total.capacity {
-            0 if known.datanodes(now).is_empty() => backend.space(),
+            0 if known.counts(now).registered == 0 => backend.space(),
             capacity => Self { capacity, used: total.used, remaining: total.remaining },
         }
     }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use metafs_datanodes::{Datanodes, Registration};
+use metafs_datanodes::Datanodes;
 use tokio::time::timeout;
 
 use crate::host_names::HostNames;
@@ -29,14 +29,14 @@ impl FavoredNodes {
     async fn find(&self, datanodes: &Datanodes, name: &str) -> Option<String> {
         let (host, port) = split(name);
         let ip = host.parse::<IpAddr>().ok().map(|ip| ip.to_canonical());
-        let is_named =
-            |r: &Registration| r.host_name.eq_ignore_ascii_case(host) || Some(r.ip) == ip;
-        let named = datanodes.address_on(is_named, port, Instant::now());
+        let canonical = ip.map_or_else(|| host.to_owned(), |ip| ip.to_string());
+        let named = datanodes.address_on(&[canonical], port, Instant::now());
         if named.is_some() || ip.is_some() {
             return named;
         }
         let addresses = timeout(TIMEOUT, self.0.addresses(host)).await.ok()??;
-        datanodes.address_on(|r| addresses.contains(&r.ip), port, Instant::now())
+        let addresses = Vec::from_iter(addresses.iter().map(IpAddr::to_string));
+        datanodes.address_on(&addresses, port, Instant::now())
     }
 }
 

@@ -46,7 +46,7 @@ fn datanode(name: &str, silent_seconds: u64, admin_state: AdminState) -> Datanod
             rpc_port: 3,
             version: "3.4.2".into(),
         },
-        storages: vec![StorageReport { non_dfs_used: u64::MAX, ..Default::default() }],
+        storages: [StorageReport { non_dfs_used: u64::MAX, ..Default::default() }].into(),
         transfers: 2,
         failed_volumes: 1,
         silent_ms: silent_seconds * 1000,

@@ -88,14 +88,10 @@ fn choose(call: &Call<'_>) -> Option<Registration> {
     let mut request = placement::Request { replicas: 1, writer, ..Default::default() };
     // This DataNode is only the client that writes or reads the blocks.
     request.types.fallback = Fallback::Any;
-    if call.params.get("excludedatanodes").is_some() {
-        let known =
-            datanodes.datanodes(now).into_iter().map(|own| call.reachable(&own.registration));
-        let excluded = known.filter(|datanode| is_excluded(call, datanode));
-        request.excluded = excluded.map(|datanode| datanode.uuid).collect();
-    }
+    let external = datanodes.external();
+    let is_fit = |own: &Registration| !is_excluded(call, &call.reachable_in(&external, own));
     datanodes
-        .choose(&request, now)
+        .choose_among(&request, is_fit, now)
         .pop()
         .map(|chosen| call.reachable(&chosen.datanode.registration))
 }

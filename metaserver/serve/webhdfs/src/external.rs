@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use metafs_datanodes::{Registration, Route};
+use metafs_datanodes::{External, Registration, Route};
 
 use crate::request::Call;
 
@@ -20,7 +20,16 @@ impl Call<'_> {
 
     /// Returns a DataNode with the name and the ports that this client reaches. Port 0 is closed.
     pub(crate) fn reachable(&self, datanode: &Registration) -> Registration {
-        let (external, datanode) = (self.backend().datanodes().external(), datanode.clone());
+        self.reachable_in(&self.backend().datanodes().external(), datanode)
+    }
+
+    /// Like [`Self::reachable`], without a lock.
+    pub(crate) fn reachable_in(
+        &self,
+        external: &External,
+        datanode: &Registration,
+    ) -> Registration {
+        let datanode = datanode.clone();
         match external.route(&datanode.host_name) {
             _ if !self.is_outside() => datanode,
             Route::Direct => datanode,

@@ -37,7 +37,7 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus
 pub(super) fn status(known: &Datanodes, datanode: DatanodeInfo) -> DatanodeStatus {
     let awaited = known.types_awaited_by(&datanode.registration.uuid);
     let mut storage_types = BTreeMap::<String, StorageSpace>::new();
-    for storage in &datanode.storages {
+    for storage in datanode.storages.iter() {
         let space = storage_types.entry(storage.kind.name().into()).or_default();
         space.capacity_bytes = space.capacity_bytes.saturating_add(storage.capacity);
         space.remaining_bytes = space.remaining_bytes.saturating_add(storage.remaining);

@@ -60,6 +60,8 @@ fn storage(server: &ServerState) -> StorageTotals {
         blocks: known.blocks_status(),
         reported: known.block_load().reported,
         total_blocks: Some(known.total_blocks()),
+        ignored_disks: known.counts(now).ignored_disks as u64,
+        rejects_data_nodes: known.rejects_datanodes(now),
         ..StorageTotals::of(&datanodes)
     }
 }

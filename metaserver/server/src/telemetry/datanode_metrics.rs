@@ -73,7 +73,7 @@ fn least_free_ratio(datanodes: &[DatanodeInfo]) -> f64 {
         let serving =
             datanodes.iter().filter(|d| d.is_live && d.admin_state == AdminState::InService);
         let storages = serving
-            .flat_map(|d| &d.storages)
+            .flat_map(|d| d.storages.iter())
             .filter(|own| kind.is_none_or(|kind| own.kind == kind));
         let (free, size) = storages.fold((0.0, 0.0), |(free, size), own| {
             (free + own.remaining as f64, size + own.capacity as f64)

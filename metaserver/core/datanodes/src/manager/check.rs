@@ -6,6 +6,7 @@ use super::backup::Circumstances;
 use super::copies::Attempt;
 use super::round::Round;
 use super::{Findings, Manager, deletions};
+use crate::reservations::Purpose;
 use crate::rules::{self, Holder, Origin, Priority, Surplus, objects};
 use crate::state::State;
 
@@ -34,6 +35,13 @@ impl Manager {
             stored.and_then(|own| self.backup.tiered_replicas(state, &own.block, &holders));
         self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
         self.copies.settle(state, id, stored, &holders);
+        state.reservations.release_block(id, |_, purpose| match stored {
+            // A block may be newer than the view.
+            None => id <= round.pool.last_block,
+            Some(StoredBlock { block, .. }) => {
+                purpose == Purpose::Write && (!block.is_being_written() || block.recovery.is_some())
+            }
+        });
         let is_written_off = self.write_offs.blocks.remove(id);
         let (block, awaits_report) = (stored.map(|own| &own.block), self.first_reports.is_due(id));
         let is_accepted = block

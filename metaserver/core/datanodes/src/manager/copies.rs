@@ -1,6 +1,6 @@
 //! Orders copies of replicas, the most urgent first, and limits how many a DataNode makes at once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::{Block, FileBlock, StoredBlock};
@@ -12,10 +12,12 @@ use rand::seq::IteratorRandom;
 
 use super::round::Round;
 use crate::block_set::{BlockQueue, BlockSet};
+use crate::datanode::Datanode;
+use crate::reservations::Purpose;
 use crate::rules::{Condition, Holder, Priority, is_in_maintenance};
 use crate::state::State;
 use crate::storage_types::{Fallback, Types};
-use crate::{CopyCommand, placement};
+use crate::{CopyCommand, Location, placement};
 
 /// A DataNode that sends and receives so many bytes gets no more copies.
 const MAX_LOAD: u64 = 1 << 30;
@@ -59,6 +61,8 @@ pub(super) struct Copies {
     pending: BTreeMap<u64, Pending>,
     /// Bytes of the pending copies, by UUID.
     load: BTreeMap<String, u64>,
+    /// The UUIDs of those with at least [`MAX_LOAD`].
+    busy: BTreeSet<String>,
     rng: StdRng,
 }
 
@@ -73,6 +77,7 @@ impl Copies {
             fresh: BlockSet::default(),
             pending: BTreeMap::new(),
             load: BTreeMap::new(),
+            busy: BTreeSet::new(),
             rng: StdRng::seed_from_u64(seed),
         }
     }
@@ -121,32 +126,39 @@ impl Copies {
             queue.insert(block.id);
             return Attempt::Accepted;
         }
-        let is_busy = |uuid: &str| self.load.get(uuid).is_some_and(|load| *load >= MAX_LOAD);
+        let is_busy = |uuid: &str| self.busy.contains(uuid);
         let idle = sources().map(|holder| state.uuid(holder)).filter(|uuid| !is_busy(uuid));
         let Some(source) = idle.choose(&mut self.rng).map(str::to_owned) else {
             queue.insert(block.id);
             return Attempt::Accepted;
         };
-        let mut request = placement_request(state, round, stored, holders, (lacking, priority));
-        let is_candidate = |uuid: &&String| is_busy(uuid) && !request.excluded.contains(uuid);
-        let busy: Vec<String> = self.load.keys().filter(is_candidate).cloned().collect();
-        request.excluded.extend_from_slice(&busy);
-        let wanted = request.types.wanted(lacking);
-        if busy.iter().filter_map(|uuid| state.datanodes.get(uuid)).any(|datanode| {
-            let candidate = datanode.candidate(block.length, &request.types, round.now);
-            datanode.service == Service::InService && candidate.storage(&wanted).is_some()
+        let mut request = placement_request(state, round, stored, holders, lacking);
+        let first = holders.iter().find(|holder| holder.counts(block));
+        let full_rack = first.filter(|_| priority == Priority::Misplaced);
+        let is_fit = |datanode: &Datanode| {
+            may_receive(datanode, block, round)
+                && full_rack.is_none_or(|holder| holder.standing.rack != datanode.rack)
+        };
+        let others = self.busy.iter().filter(|uuid| !request.excluded.contains(uuid));
+        let known = others.filter_map(|uuid| state.datanodes.get(uuid));
+        let mut busy = known.filter(|&datanode| is_fit(datanode)).peekable();
+        let (has_busy, wanted) = (busy.peek().is_some(), request.types.wanted(lacking));
+        if busy.any(|own| {
+            own.service == Service::InService && state.room_on(own, &wanted, block.length).is_some()
         }) {
             // Otherwise a large repair would put most of its copies on a fallback type.
             request.types.fallback = Fallback::None;
         }
-        let targets = state.choose(&request, &mut self.rng, round.now);
+        let is_free = |own: &Datanode| is_fit(own) && !is_busy(&own.registration.uuid);
+        let targets = state.choose(&request, &is_free, &mut self.rng, round.now);
         if targets.is_empty() {
-            queue.set(block.id, !busy.is_empty());
-            return if busy.is_empty() {
+            queue.set(block.id, has_busy);
+            return if !has_busy {
                 let mut bad = holders.iter().filter(|own| own.condition(block) != Condition::Good);
                 let needs_room = !state.has_types
                     || bad.any(|own| state.has_allowed_type(own, &request, round.now));
-                Attempt::NoTarget { lacking: state.lacking_type(&request, round.now), needs_room }
+                let lacking = state.lacking_type(&request, &is_fit, round.now);
+                Attempt::NoTarget { lacking, needs_room }
             } else {
                 Attempt::Accepted
             };
@@ -158,13 +170,19 @@ impl Copies {
     fn order(&mut self, state: &mut State, source: String, command: CopyCommand, now: Instant) {
         let Some(datanode) = state.datanodes.get_mut(&source) else { return };
         let block = command.block;
-        let targets = command.targets.iter().map(|to| to.datanode.registration.uuid.clone());
-        let datanodes: Vec<String> = [source].into_iter().chain(targets).collect();
+        let targets = Vec::from_iter(command.targets.iter().map(Location::target));
+        let uuids = targets.iter().map(|to| to.datanode.clone());
+        let datanodes: Vec<String> = [source].into_iter().chain(uuids).collect();
         tracing::debug!(%block, ?datanodes, "ordering a copy");
         for uuid in &datanodes {
-            *self.load.entry(uuid.clone()).or_default() += load_of(&block);
+            let load = self.load.entry(uuid.clone()).or_default();
+            *load += load_of(&block);
+            if *load >= MAX_LOAD {
+                self.busy.insert(uuid.clone());
+            }
         }
         datanode.orders.copies.insert(block.id, command);
+        state.reserve(block.id, &targets, block.length, Purpose::Copy);
         self.pending.insert(block.id, Pending { block, datanodes, since: now });
     }
 
@@ -206,12 +224,21 @@ impl Copies {
         for uuid in &datanodes {
             if let Some(load) = self.load.get_mut(uuid) {
                 *load -= load_of(&block);
+                if *load < MAX_LOAD {
+                    self.busy.remove(uuid);
+                }
             }
             if let Some(datanode) = state.datanodes.get_mut(uuid) {
                 datanode.orders.copies.remove(&id);
+                state.reservations.release(id, datanode.index);
             }
         }
     }
+}
+
+/// Whether a DataNode may get a copy of a block, if the placement chooses it.
+pub(super) fn may_receive(datanode: &Datanode, block: &Block, round: &Round) -> bool {
+    !datanode.is_stale(round.now) && !datanode.orders.deletions.contains_key(&block.id)
 }
 
 /// Describes where the copies of a block may go.
@@ -220,17 +247,11 @@ pub(super) fn placement_request(
     round: &Round,
     stored: &FileBlock,
     holders: &[Holder],
-    (lacking, priority): (usize, Priority),
+    lacking: usize,
 ) -> placement::Request {
     let block = &stored.block;
     let uuid = |holder: &Holder| state.uuid(holder).to_owned();
     let counting = || holders.iter().filter(|holder| holder.counts(block));
-    let full_rack = counting().next().filter(|_| priority == Priority::Misplaced);
-    let unfit = state.datanodes.iter().filter(|(_, datanode)| {
-        datanode.is_stale(round.now)
-            || datanode.orders.deletions.contains_key(&block.id)
-            || full_rack.is_some_and(|holder| holder.standing.rack == datanode.rack)
-    });
     let staying = holders.iter().filter(|own| own.counts(block) || is_in_maintenance(block, own));
     placement::Request {
         types: Types {
@@ -242,7 +263,7 @@ pub(super) fn placement_request(
         replicas: lacking,
         block_size: block.length,
         existing: counting().map(uuid).collect(),
-        excluded: holders.iter().map(uuid).chain(unfit.map(|(uuid, _)| uuid.clone())).collect(),
+        excluded: holders.iter().map(uuid).collect(),
         ..placement::Request::default()
     }
 }

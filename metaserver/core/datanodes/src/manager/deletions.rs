@@ -66,7 +66,7 @@ pub(super) fn request_reports(state: &mut State, holders: &[Holder]) {
 /// the blocks of the latter.
 pub(super) fn expire(state: &mut State, now: Instant) -> Vec<u64> {
     let mut ended = Vec::new();
-    for datanode in state.datanodes.values_mut() {
+    for datanode in state.datanodes.select_mut(|own| !own.orders.deletions.is_empty()) {
         let storages: Vec<_> = datanode.numbers().collect();
         let mut is_unsure = false;
         datanode.orders.deletions.retain(|&id, deletion| {

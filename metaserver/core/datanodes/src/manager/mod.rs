@@ -416,7 +416,7 @@ impl Manager {
     ) -> Result<(), RowsError> {
         let datanodes = Arc::clone(&self.datanodes);
         self.checks += ids.len() as u64;
-        // Choosing the targets of a copy looks at all DataNodes.
+        // Choosing the targets of a copy looks at all DataNodes if few can take it.
         for ids in ids.chunks(if may_copy { SLICE / 8 } else { SLICE }) {
             let stored = ids.iter().map(|id| view.block_by_id(*id));
             let stored = stored.collect::<Result<Vec<_>, _>>()?;

@@ -76,7 +76,7 @@ impl Removals {
             let state = datanodes.state.read();
             let mut storages =
                 state.replicas_of(*id).filter_map(|(number, _)| state.storage(number));
-            storages.any(|(_, storage)| round.short_types.contains(&storage.report.kind))
+            storages.any(|(_, storage)| round.short_types.contains(&storage.kind))
         };
         self.since = Some(round.now);
         let mut blocks = BlockSet::default();

@@ -8,7 +8,7 @@ use metafs_namespace::blocks::BlockPool;
 
 use crate::StorageKind::{Archive, Disk, Nvdimm, Ssd};
 use crate::datanode::Datanode;
-use crate::{Datanodes, StorageKind, StorageReport};
+use crate::{Capacity, Datanodes, StorageKind};
 
 /// How far the namespace and its backup are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,19 +61,12 @@ impl Round {
         now: Instant,
     ) -> Self {
         let state = datanodes.state.read();
-        let with = |kind| state.in_service(now).filter(move |datanode| datanode.has(kind));
+        let with = |kind| state.in_service(now).filter(move |datanode| datanode.storages.has(kind));
         let is_full = |datanode: &Datanode, kind| {
-            let total = |field: fn(&StorageReport) -> u64| {
-                datanode
-                    .reports()
-                    .filter(|own| own.kind == kind)
-                    .map(field)
-                    .fold(0, u64::saturating_add)
-            };
-            let capacity = total(|storage| storage.capacity);
+            let Capacity { capacity, remaining, .. } = datanode.storages.space(kind);
             // A small disk has no room for a block long before it is 90% full.
             let reserve = settings.default_block_size.saturating_mul(2);
-            total(|storage| storage.remaining) < reserve.clamp(capacity / 10, capacity / 2)
+            remaining < reserve.clamp(capacity / 10, capacity / 2)
         };
         let has_disks = with(Disk).next().is_some();
         // Writers of SSD and NVDIMM fall back to DISK.

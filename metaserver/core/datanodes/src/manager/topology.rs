@@ -51,7 +51,7 @@ impl Topology {
         let concerns_all =
             std::mem::replace(&mut self.has_racks, round.has_racks) != round.has_racks;
         let mut has_changed = false;
-        for (uuid, datanode) in &state.datanodes {
+        for (uuid, datanode) in state.datanodes.iter() {
             let present = (datanode.standing(round.now), datanode.registered);
             if !concerns_all && self.known.get(uuid) == Some(&present) {
                 continue;
@@ -85,7 +85,7 @@ impl Topology {
 
     fn next_search(&mut self, state: &State, round: &Round) -> Option<Search> {
         let datanodes = std::mem::take(&mut self.changed);
-        let known = datanodes.iter().filter_map(|uuid| state.datanodes.get_key_value(uuid));
+        let known = datanodes.iter().filter_map(|uuid| Some((uuid, state.datanodes.get(uuid)?)));
         let storages = known.flat_map(|(uuid, datanode)| {
             let leaving = self.leaving.contains_key(uuid).then(|| uuid.clone());
             datanode.numbers().map(move |at| (at, (datanode.is_live(round.now), leaving.clone())))

@@ -24,11 +24,6 @@ impl Datanodes {
         self.state.read().awaits_reports(now)
     }
 
-    /// Records that this leader has added a block; see [`Self::is_unconfirmed`].
-    pub fn expect_block(&self, id: u64) {
-        self.state.write().unconfirmed.insert(id);
-    }
-
     /// Whether this leader has added a block, and no DataNode has reported it as finalized since.
     pub fn is_unconfirmed(&self, id: u64) -> bool {
         self.state.read().unconfirmed.contains(id)
@@ -72,14 +67,11 @@ impl Datanodes {
     }
 
     /// Returns the address of a live DataNode of a host, with this data port if there is one.
-    pub fn address_on(
-        &self,
-        is_host: impl Fn(&Registration) -> bool,
-        port: Option<u32>,
-        now: Instant,
-    ) -> Option<String> {
+    /// `names` are host names or IP addresses.
+    pub fn address_on(&self, names: &[String], port: Option<u32>, now: Instant) -> Option<String> {
         let state = self.state.read();
-        let on_host = state.live_datanodes(now).map(|d| &d.registration).filter(|r| is_host(r));
+        let named = names.iter().flat_map(|name| state.datanodes.named(name));
+        let on_host = named.filter(|d| d.is_live(now)).map(|d| &d.registration);
         let found = on_host.min_by_key(|r| (Some(r.data_port) != port, rand::random::<u32>()));
         found.map(Registration::address)
     }
@@ -182,7 +174,7 @@ impl Datanodes {
         request: &placement::Request,
         now: Instant,
     ) -> Option<String> {
-        let lacking = self.state.read().lacking_type(request, now)?.name();
+        let lacking = self.state.read().lacking_type(request, &|_| true, now)?.name();
         Some(format!(
             "its storage policy {} needs the storage type {lacking}, and no usable DataNode has \
              room there for a block of {} bytes. Add {lacking} storage, or set another policy",
@@ -256,7 +248,7 @@ impl Datanodes {
             Some(datanode) => datanode
                 .storages
                 .values()
-                .filter(|storage| kind.is_none_or(|kind| storage.report.kind == kind))
+                .filter(|storage| kind.is_none_or(|kind| storage.kind == kind))
                 .filter_map(|storage| storage.number)
                 .collect(),
             None => return Vec::new(),

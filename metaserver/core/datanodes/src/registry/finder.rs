@@ -1,66 +1,69 @@
-//! Finds the replicas of many blocks for one client, and describes each storage only once.
+//! Finds the replicas of a healthy block without an allocation, for the most frequent call.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::net::IpAddr;
 use std::time::Instant;
 
 use metafs_namespace::blocks::Block;
+use metafs_namespace::settings::Service;
 use rand::seq::SliceRandom as _;
+use smallvec::SmallVec;
 
 use super::Datanodes;
-use crate::Location;
-use crate::locality::Position;
-use crate::replicas::StorageNumber;
-use crate::rules::Holder;
+use crate::{DatanodeInfo, Distance, ReplicaState, StorageKind};
 
-/// It lasts for one call. `T` describes a storage with its DataNode.
-pub struct ReplicaFinder<'a, T> {
-    datanodes: &'a Datanodes,
-    client: IpAddr,
-    now: Instant,
-    describe: fn(Location) -> T,
-    /// Set once a block has replicas in several racks.
-    position: Option<Position>,
-    known: BTreeMap<StorageNumber, (IpAddr, T)>,
+/// Where a good replica is.
+pub struct EncodedLocation<'a> {
+    /// The result of [`ReplicaFinder::encode`].
+    pub datanode: &'a [u8],
+    pub storage: &'a str,
+    pub kind: StorageKind,
+    distance: Distance,
 }
 
-impl<'a, T> ReplicaFinder<'a, T> {
-    pub fn new(
-        datanodes: &'a Datanodes,
-        client: IpAddr,
-        now: Instant,
-        describe: fn(Location) -> T,
-    ) -> Self {
-        Self { datanodes, client, now, describe, position: None, known: BTreeMap::new() }
-    }
+/// It lasts for one call.
+pub struct ReplicaFinder<'a> {
+    pub datanodes: &'a Datanodes,
+    pub client: IpAddr,
+    pub now: Instant,
+    /// All finders share its result until the DataNode's next heartbeat, report or order. So all
+    /// must have the same function.
+    pub encode: fn(DatanodeInfo) -> Vec<u8>,
+}
 
+impl ReplicaFinder<'_> {
     /// Does the same as [`Datanodes::locations`] and [`Datanodes::sort_for`] in the usual case.
+    /// `found` runs under the lock, so it must not use the registry.
     ///
-    /// `None`: the block has no replica, or one that is not good, or not on a healthy DataNode.
-    pub fn healthy(&mut self, block: &Block) -> Option<Vec<&T>> {
+    /// Returns false, without a call of `found`, if the block has no replica, or one that is not
+    /// good, or not on a healthy DataNode.
+    pub fn healthy(&self, block: &Block, found: impl FnOnce(&[EncodedLocation<'_>])) -> bool {
         let state = self.datanodes.state.read();
-        let mut holders = state.holders(block.id, self.now);
-        let is_healthy =
-            |own: &Holder| own.counts(block) && own.standing.is_live && !own.standing.is_stale;
-        if holders.is_empty() || !holders.iter().all(is_healthy) {
-            return None;
-        }
-        for holder in &holders {
-            if let Entry::Vacant(unknown) = self.known.entry(holder.storage) {
-                let location = state.locate(holder, self.now)?;
-                unknown.insert((location.datanode.registration.ip, (self.describe)(location)));
+        let client = state.position(self.client);
+        let mut locations = SmallVec::<[EncodedLocation<'_>; 4]>::new();
+        for (number, replica) in state.replicas_of(block.id) {
+            let Some((datanode, storage)) = state.storage(number) else { continue };
+            if replica.state != ReplicaState::Finalized
+                || crate::state::block(&replica) != *block
+                || datanode.service != Service::InService
+                || datanode.is_stale(self.now)
+                || datanode.orders.is_deleting(&replica)
+            {
+                return false;
             }
+            let encode = || (self.encode)(state.info(datanode, self.now));
+            locations.push(EncodedLocation {
+                datanode: datanode.encoded.get_or_init(encode).as_slice(),
+                storage: state.storage_id(number),
+                kind: storage.kind,
+                distance: client.distance(datanode.position()),
+            });
         }
-        let has_racks = holders.windows(2).any(|two| two[0].standing.rack != two[1].standing.rack);
-        let client = match has_racks {
-            true => &*self.position.get_or_insert_with(|| state.position(self.client, true)),
-            false => &state.position(self.client, false),
-        };
-        holders.shuffle(&mut rand::rng());
-        holders.sort_by_key(|own| {
-            state.machines.distance(client, self.known[&own.storage].0, &own.standing.rack)
-        });
-        Some(holders.iter().map(|own| &self.known[&own.storage].1).collect())
+        if locations.is_empty() {
+            return false;
+        }
+        locations.shuffle(&mut rand::rng());
+        locations.sort_by_key(|location| location.distance);
+        found(&locations);
+        true
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod move_in;
 pub(crate) mod move_out;
 pub(crate) mod network;
 mod objects;
+mod writes;
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -18,15 +19,15 @@ use rand::seq::SliceRandom;
 use tokio::sync::Notify;
 
 use crate::datanode::STALE_AFTER;
+use crate::locality::Position;
 use crate::lock::SlicedLock;
 use crate::lookup::REPORT_TIME;
-use crate::placement;
 use crate::report::ReportError;
 use crate::rules::{self, Condition};
 use crate::state::{FullReport, FullReportError, RegistrationError, State, block};
 use crate::{
-    AdminState, Capacity, Commands, DatanodeInfo, Heartbeat, HeartbeatReply, Location,
-    NotRegistered, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind,
+    AdminState, Capacity, Commands, DatanodeCounts, DatanodeInfo, Heartbeat, HeartbeatReply,
+    Location, NotRegistered, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind,
 };
 
 /// Number of replicas that are processed before the lock is released for other calls.
@@ -34,6 +35,9 @@ const SLICE: usize = 1024;
 
 /// Number of replicas of a full report that are decoded and sorted at a time. They take 2 MiB.
 const BATCH: usize = 64 * SLICE;
+
+/// A rejected DataNode tries again within this time, unless it was stopped.
+const REJECTION_TIME: Duration = Duration::from_secs(600);
 
 /// All DataNodes that have registered with this server.
 ///
@@ -138,7 +142,9 @@ impl Datanodes {
 
     /// Removes the stale DataNodes whose name and port another one has taken. Call it regularly.
     pub fn forget_replaced(&self, now: Instant) {
-        self.state.write().forget_replaced(now);
+        if self.counts(now).replaced > 0 {
+            self.state.write().forget_replaced(now);
+        }
     }
 
     /// Whether [`Self::sweep`] has work to do.
@@ -285,15 +291,15 @@ impl Datanodes {
 
     /// Puts the nearest replicas first. Stale and leaving DataNodes stay last.
     pub fn sort_for(&self, client: IpAddr, locations: &mut [Location]) {
-        let has_racks =
-            locations.windows(2).any(|two| two[0].datanode.rack != two[1].datanode.rack);
         let state = self.state.read();
-        let client = state.position(client, has_racks);
+        let client = state.position(client);
         locations.sort_by_key(|Location { datanode, .. }| {
+            let address = datanode.registration.ip;
+            let machine = state.machines.get(address).map(|own| &**own);
             (
                 !datanode.is_live || Duration::from_millis(datanode.silent_ms) >= STALE_AFTER,
                 datanode.admin_state != AdminState::InService,
-                state.machines.distance(&client, datanode.registration.ip, &datanode.rack),
+                client.distance(Position { address, machine, rack: &datanode.rack }),
             )
         });
     }
@@ -335,9 +341,13 @@ impl Datanodes {
         &self.arrivals[index]
     }
 
-    /// Chooses DataNodes for new replicas of a block; see [`placement`].
-    pub fn choose(&self, request: &placement::Request, now: Instant) -> Vec<Location> {
-        self.state.read().choose(request, &mut rand::rng(), now)
+    pub fn counts(&self, now: Instant) -> DatanodeCounts {
+        self.state.read().counts(now)
+    }
+
+    /// Whether a DataNode could not register lately, because there are too many.
+    pub fn rejects_datanodes(&self, now: Instant) -> bool {
+        self.state.read().last_rejected.is_some_and(|time| now < time + REJECTION_TIME)
     }
 
     pub fn datanode(&self, uuid: &str, now: Instant) -> Option<DatanodeInfo> {
@@ -360,23 +370,12 @@ impl Datanodes {
 
     /// Returns the totals of all DataNodes that are not dead.
     pub fn capacity(&self, now: Instant) -> Capacity {
-        Self::total_of(self.state.read().live_datanodes(now))
+        self.state.read().datanodes.tally(now).live_space.get()
     }
 
     /// Returns the totals that users are shown: those of the live DataNodes in service.
     pub fn capacity_in_service(&self, now: Instant) -> Capacity {
-        Self::total_of(self.state.read().in_service(now))
-    }
-
-    fn total_of<'a>(datanodes: impl Iterator<Item = &'a crate::datanode::Datanode>) -> Capacity {
-        let mut total = Capacity::default();
-        for storage in datanodes.flat_map(|datanode| datanode.storages.values()) {
-            let report = &storage.report;
-            total.capacity = total.capacity.saturating_add(report.capacity);
-            total.used = total.used.saturating_add(report.used);
-            total.remaining = total.remaining.saturating_add(report.remaining);
-        }
-        total
+        self.state.read().datanodes.tally(now).space_in_service.get()
     }
 }
 

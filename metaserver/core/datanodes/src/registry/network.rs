@@ -41,12 +41,17 @@ impl Datanodes {
     /// The update does not continue the known version, or is too large. Nothing changes then.
     pub fn update_machines(&self, update: MachinesUpdate) -> Result<(), MachinesError> {
         if update.base.is_some() {
-            return self.state.write().machines.apply(update);
+            let mut state = self.state.write();
+            state.machines.apply(update)?;
+            state.assign_machines();
+            return Ok(());
         }
         // A whole table is built and dropped without the lock.
         let mut machines = Machines::default();
         machines.apply(update)?;
-        std::mem::swap(&mut self.state.write().machines, &mut machines);
+        let mut state = self.state.write();
+        std::mem::swap(&mut state.machines, &mut machines);
+        state.assign_machines();
         Ok(())
     }
 
@@ -65,7 +70,10 @@ impl Datanodes {
     }
 
     pub fn set_external(&self, external: External) {
-        self.state.write().external = Arc::new(external);
+        let pending = external.addresses.data_nodes.iter().filter(|(_, own)| own.is_none());
+        let pending = Vec::from_iter(pending.map(|(host, _)| host.clone()));
+        let state = &mut *self.state.write();
+        (state.external, state.pending_hosts) = (Arc::new(external), pending);
     }
 
     /// Records whether a DataNode has registered at the port for outside peers.
@@ -80,13 +88,14 @@ impl Datanodes {
     }
 
     pub fn has_outside(&self) -> bool {
-        self.state.read().datanodes.values().any(|datanode| datanode.is_outside)
+        self.counts(Instant::now()).outside > 0
     }
 
     /// Returns the UUIDs of the DataNodes whose route is [`Route::Pending`].
     pub fn unreachable_from_outside(&self) -> Vec<String> {
         let state = self.state.read();
-        let all = state.datanodes.values().map(|datanode| &datanode.registration);
+        let named = state.pending_hosts.iter().flat_map(|host| state.datanodes.named(host));
+        let all = named.map(|datanode| &datanode.registration);
         let pending = all.filter(|own| state.external.route(&own.host_name) == Route::Pending);
         pending.map(|own| own.uuid.clone()).collect()
     }

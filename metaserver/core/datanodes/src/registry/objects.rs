@@ -127,7 +127,7 @@ impl Datanodes {
         let mut holders = state.holders(block.id, now);
         holders.retain(|holder| holder.standing.is_live);
         let good = holders.iter().filter(|holder| holder.is_good(block)).count();
-        let possible = state.in_service(now).filter(|datanode| !datanode.is_stale(now)).count();
+        let possible = state.counts(now).answering;
         let is_usable =
             good > 0 && !holders.iter().any(|own| own.is_deleting && !own.standing.is_stale);
         is_usable.then(|| possible.min(replication.into()).saturating_sub(good))

@@ -3,11 +3,12 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use metafs_namespace::settings::{HostSettings, Service};
+use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODES};
 use proptest::prelude::*;
+use rand::{Rng, SeedableRng};
 
 use super::*;
-use crate::StorageReport;
-use crate::datanode::Datanode;
+use crate::{ReplicaFinder, StorageReport, placement};
 
 const DEAD_AFTER: Duration = Duration::from_secs(630);
 const TIMEOUT: Duration = Duration::from_millis(300);
@@ -130,7 +131,7 @@ fn long_names_are_errors_and_storages_with_them_are_ignored() {
     datanodes.heartbeat("a", heartbeat(&["a", &long]), now).unwrap();
     report(&datanodes, "a", &long, 1, ReplicaEvent::Received);
     full_report(&datanodes, "a", &long, [replica(1)]).unwrap();
-    assert_eq!(datanodes.datanode("a", now).unwrap().storages, [disk("a")]);
+    assert_eq!(datanodes.datanode("a", now).unwrap().storages[..], [disk("a")]);
     assert!(!datanodes.has_replica(&block(&replica(1))));
 }
 
@@ -140,10 +141,8 @@ fn new_datanode_can_only_take_the_place_of_a_dead_one_at_the_limit() {
     let datanodes = registered(&["dead"], start);
     report(&datanodes, "dead", "dead", 1, ReplicaEvent::Received);
     let later = start + DEAD_AFTER;
-    // A registration visits all other DataNodes, which is slow without optimisation.
-    for number in 2..10_000 {
-        let datanode = Datanode::new(registration(&number.to_string()), later);
-        datanodes.state.write().datanodes.insert(number.to_string(), datanode);
+    for number in 2..MAX_DATANODES {
+        datanodes.register(registration(&number.to_string()), later).unwrap();
     }
     datanodes.register(registration("last"), later).unwrap();
     assert!(datanodes.datanode("dead", later).is_some());
@@ -151,7 +150,72 @@ fn new_datanode_can_only_take_the_place_of_a_dead_one_at_the_limit() {
     assert_eq!(datanodes.datanode("dead", later), None);
     assert!(!datanodes.has_replica(&block(&replica(1))));
     let error = Err(RegistrationError::TooManyDatanodes);
+    assert!(!datanodes.rejects_datanodes(later));
     assert_eq!(datanodes.register(registration("newer"), later), error);
+    assert!(datanodes.rejects_datanodes(later));
+    assert!(!datanodes.rejects_datanodes(later + REJECTION_TIME));
+}
+
+#[test]
+fn disks_beyond_the_limit_are_counted_until_they_are_gone() {
+    let now = Instant::now();
+    let datanodes = registered(&["a"], now);
+    for ignored in [2, 0] {
+        let storages = (0..MAX_DATANODE_DISKS + ignored).map(|id| disk(&id.to_string())).collect();
+        datanodes.heartbeat("a", Heartbeat { storages, ..Heartbeat::default() }, now).unwrap();
+        assert_eq!(datanodes.counts(now).ignored_disks, ignored);
+    }
+}
+
+#[test]
+fn running_totals_equal_a_scan_at_any_time() {
+    let (datanodes, mut now) = (Datanodes::default(), Instant::now());
+    let mut rng = rand::rngs::StdRng::seed_from_u64(1);
+    for id in (1_u64 << 31)..(1 << 31) + 1000 {
+        now += Duration::from_secs(rng.random_range(0..20));
+        let (uuid, host) = (rng.random_range(0..6_u8).to_string(), rng.random_range(0..9_u8));
+        match rng.random_range(0..6_u8) {
+            0 => {
+                let own = Registration { host_name: host.to_string(), ..registration(&uuid) };
+                datanodes.register(own, now).unwrap();
+            }
+            1 => datanodes.forget_replaced(now),
+            2 if datanodes.datanode(&uuid, now).is_some() => {
+                report(&datanodes, &uuid, "x", id, ReplicaEvent::Received);
+            }
+            3 if host == 0 => datanodes.mark_failed(&uuid),
+            _ => {
+                let storages = &["x", "y"][..usize::from(host % 3)];
+                let _ = datanodes.heartbeat(&uuid, heartbeat(storages), now);
+            }
+        }
+        let time = now + Duration::from_secs(rng.random_range(0..30_u64).pow(2));
+        let (counts, capacity) = (datanodes.counts(time), datanodes.capacity(time).capacity);
+        let state = datanodes.state.read();
+        let live = Vec::from_iter(state.live_datanodes(time));
+        assert_eq!((counts.registered, counts.live), (state.datanodes.len(), live.len()));
+        assert_eq!(counts.answering, live.iter().filter(|own| !own.is_stale(time)).count());
+        let reports = live.iter().flat_map(|own| own.storages.reports().iter());
+        assert_eq!(capacity, reports.map(|own| own.capacity).sum::<u64>());
+        let highest = live.iter().map(|own| own.highest.block).max();
+        assert_eq!(state.highest(time).block, highest.unwrap_or(0));
+    }
+}
+
+#[test]
+fn readers_share_the_encoding_of_a_datanode_until_its_next_heartbeat() {
+    let now = Instant::now();
+    let datanodes = registered(&["a"], now);
+    report(&datanodes, "a", "a", 1, ReplicaEvent::Received);
+    let find = |encode: fn(DatanodeInfo) -> Vec<u8>, now: Instant| {
+        let client = Ipv4Addr::LOCALHOST.into();
+        let (finder, mut first) = (ReplicaFinder { datanodes: &datanodes, client, now, encode }, 0);
+        finder.healthy(&block(&replica(1)), |found| first = found[0].datanode[0]).then_some(first)
+    };
+    assert_eq!([find(|_| vec![1], now), find(|_| vec![2], now)], [Some(1); 2]);
+    datanodes.heartbeat("a", heartbeat(&["a"]), now).unwrap();
+    assert_eq!(find(|_| vec![3], now), Some(3));
+    assert_eq!(find(|_| vec![4], now + STALE_AFTER), None);
 }
 
 #[test]
@@ -421,29 +485,53 @@ fn pipeline_has_the_registered_datanodes_in_order() {
     assert_eq!(pipeline, [["b", "unknown"], ["a", "a"]]);
 }
 
-#[test]
-fn blocks_need_room_beside_those_placed_since_the_last_but_one_heartbeat() {
-    let now = Instant::now();
-    let datanodes = registered(&["a"], now);
-    let request =
-        placement::Request { replicas: 1, block_size: 400, ..placement::Request::default() };
-    let choose = || datanodes.choose(&request, now).len();
-    assert_eq!([choose(), choose(), choose()], [1, 1, 0]);
-    datanodes.heartbeat("a", heartbeat(&["a"]), now).unwrap();
-    assert_eq!(choose(), 0);
-    datanodes.heartbeat("a", heartbeat(&["a"]), now).unwrap();
-    assert_eq!(choose(), 1);
-    assert!(datanodes.choose(&request, now + DEAD_AFTER).is_empty());
+fn reserve(datanodes: &Datanodes, id: u64, bytes: u64) {
+    datanodes.reserve(id, &[Target { datanode: "a".into(), storage: "a".into() }], bytes);
+}
+
+fn has_room(datanodes: &Datanodes, block_size: u64, now: Instant) -> bool {
+    let request = placement::Request { replicas: 1, block_size, ..Default::default() };
+    !datanodes.choose(&request, now).is_empty()
 }
 
 #[test]
-fn finished_blocks_give_back_the_room_that_was_reserved_for_them() {
+fn each_block_has_its_own_room_until_it_is_reported_or_given_up() {
     let now = Instant::now();
     let datanodes = registered(&["a"], now);
-    let request = placement::Request { replicas: 1, block_size: 400, ..Default::default() };
-    for id in 0..9 {
-        assert_eq!(datanodes.choose(&request, now).len(), 1);
-        report(&datanodes, "a", "a", id, ReplicaEvent::Received);
+    let room = || (0..=9).map(|n| n * 100).filter(|size| has_room(&datanodes, *size, now)).max();
+    // A choice alone reserves nothing.
+    assert_eq!([room(), room()], [Some(900); 2]);
+    for (id, bytes) in [(1, 400), (1, 400), (2, 100), (3, 200)] {
+        reserve(&datanodes, id, bytes);
+    }
+    report(&datanodes, "a", "a", 9, ReplicaEvent::Received);
+    datanodes.release(2, &["a".to_owned()]);
+    assert_eq!(room(), Some(200));
+    report(&datanodes, "a", "a", 1, ReplicaEvent::Received);
+    // The writer's call is repeated late.
+    reserve(&datanodes, 1, 400);
+    assert_eq!(room(), Some(600));
+    datanodes.release(2, &[]);
+    assert_eq!(room(), Some(700));
+    assert!(!has_room(&datanodes, 0, now + DEAD_AFTER));
+    datanodes.register(registration("a"), now).unwrap();
+    assert_eq!(room(), Some(900));
+}
+
+#[test]
+fn heartbeats_end_a_reservation_that_they_show_or_whose_write_does_not_begin() {
+    for (begins, heartbeats) in [(true, 2), (false, 10)] {
+        let now = Instant::now();
+        let datanodes = registered(&["a"], now);
+        reserve(&datanodes, 1, 600);
+        if begins {
+            report(&datanodes, "a", "a", 1, ReplicaEvent::Receiving);
+        }
+        for _ in 0..heartbeats {
+            assert!(!has_room(&datanodes, 400, now));
+            datanodes.heartbeat("a", heartbeat(&["a"]), now).unwrap();
+        }
+        assert!(has_room(&datanodes, 900, now));
     }
 }
 

@@ -13,6 +13,7 @@ mod move_in;
 mod move_out;
 mod open_files;
 mod redundancy;
+mod reservations;
 mod resets;
 mod restores;
 mod scenarios;

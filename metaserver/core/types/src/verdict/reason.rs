@@ -92,6 +92,7 @@ reasons! {
     Warning DataNodeDead "datanode-dead" "A DataNode is dead.",
     Warning DataNodeStale "datanode-dead" "A DataNode has sent no heartbeat for 30 seconds.",
     Warning DataNodeDiskFailed "datanode-dead" "A disk of a DataNode has failed.",
+    Warning DataNodeLimitExceeded "datanode-dead" "There are too many DataNodes or disks.",
     Warning BlockTransferFailing "block-backup" "Workers cannot read or write replicas.",
     Warning BlocksCorrupt "blocks" "Blocks have a damaged replica.",
     Warning BlocksUnderReplicated "blocks" "Blocks have too few replicas or racks.",

@@ -2,6 +2,7 @@
 
 use super::move_in::is_following;
 use super::{Facts, Found, Reason, is_below};
+use crate::{MAX_DATANODE_DISKS, MAX_DATANODES};
 
 /// Runs after the checks of the servers, whose volumes also hold deleted files.
 pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
@@ -22,6 +23,17 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
         if count > 0 {
             found.add(reason, format!("{count} {} {rest}.", subject[usize::from(count > 1)]));
         }
+    }
+    if storage.rejects_data_nodes {
+        let text = format!("A DataNode was rejected, because {MAX_DATANODES} are registered.");
+        found.add(Reason::DataNodeLimitExceeded, text);
+    } else if storage.ignored_disks > 0 {
+        let text = format!(
+            "The leader ignores {} of the disks. A DataNode may have {MAX_DATANODE_DISKS}, each \
+             with its own id.",
+            storage.ignored_disks
+        );
+        found.add(Reason::DataNodeLimitExceeded, text);
     }
     let is_unchecked = (storage.blocks.is_none() || storage.checking) && !is_following(facts);
     if facts.leader().is_some() && storage.expects_blocks() && is_unchecked {

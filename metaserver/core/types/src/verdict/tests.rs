@@ -144,6 +144,13 @@ fn blocks_that_may_be_lost_are_not_healthy_even_if_no_datanode_is_known() {
 }
 
 #[test]
+fn rejected_datanodes_and_ignored_disks_are_a_problem() {
+    for storage in [json!({"rejectsDataNodes": true}), json!({"ignoredDisks": 1})] {
+        assert_eq!(with_leader(json!({"vitals": {"storage": storage}})), [DataNodeLimitExceeded]);
+    }
+}
+
+#[test]
 fn an_older_leader_is_not_called_healthy_and_its_lost_blocks_show() {
     let servers = [0, 1].map(|index| server(index, &json!({"vitals": null})));
     assert_eq!(reasons(&Facts::new(&servers)), [NotReported]);

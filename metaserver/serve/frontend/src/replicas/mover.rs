@@ -276,6 +276,7 @@ impl Move {
         let Reply::BlockAdded(added) = self.mutate(add).await? else {
             return Err(retriable("The block was added without a reply"));
         };
+        datanodes.reserve(added.block.id, &added.pipeline, request.block_size);
         let block = Block { length: data.len() as u64, ..added.block };
         let pool = &self.backend.block_pool().await?.pool_id;
         let access = &BlockAccess::of(&*self.backend)?;

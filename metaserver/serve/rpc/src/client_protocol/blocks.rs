@@ -6,7 +6,7 @@
 use std::time::Instant;
 
 use metafs_datanodes::storage_types::{Fallback, Types};
-use metafs_datanodes::{Datanodes, Location, placement};
+use metafs_datanodes::{DatanodeCounts, Datanodes, Location, placement};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{CommittedView, storage_policy, storage_type};
 use metafs_hadoop_client::token::Mode;
@@ -145,7 +145,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
     let Reply::BlockAdded(added) = call.write(mutation).await? else {
         return Err(RpcError::io("The block was added without a reply"));
     };
-    datanodes.expect_block(added.block.id);
+    datanodes.expect_block(added.block.id, &added.pipeline, file.block_size);
     // A repeated call gets the block and the pipeline of the first one.
     let locations = datanodes.pipeline(&added.pipeline, Instant::now());
     let pool = call.backend().block_pool().await?.pool_id;
@@ -164,18 +164,14 @@ fn choose_pipeline(
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let chosen = datanodes.choose(placement, now);
     if !chosen.is_empty() {
-        let target = |Location { datanode, storage, .. }| Target {
-            datanode: datanode.registration.uuid,
-            storage,
-        };
-        return Ok(chosen.into_iter().map(target).collect());
+        return Ok(chosen.iter().map(Location::target).collect());
     }
-    let known = datanodes.datanodes(now);
+    let DatanodeCounts { registered, live, with_storages, .. } = datanodes.counts(now);
     let pool = call.backend().peek(|view| Ok(view.block_pool()?)).flatten();
-    if known.is_empty() && pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK) {
+    if registered == 0 && pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK) {
         return Err(use_webhdfs(&call.settings()?.nameservice, path));
     }
-    if known.iter().all(|datanode| datanode.storages.is_empty()) {
+    if with_storages == 0 {
         // This server has just started.
         let message = "The DataNodes have not registered with this server yet; retry";
         return Err(FsError::new(ErrorKind::Retriable, message).into());
@@ -185,11 +181,10 @@ fn choose_pipeline(
             "File {path} could not be written to any DataNode: {reason}"
         )));
     }
-    let live = known.iter().filter(|datanode| datanode.is_live).count();
     Err(RpcError::io(format!(
         "File {path} could not be written to any DataNode: {live} of {} are live, the client \
          excludes {}, and the others have no room for a block of {} bytes or too many connections",
-        known.len(),
+        registered,
         placement.excluded.len(),
         placement.block_size
     )))
@@ -200,7 +195,12 @@ pub(super) async fn abandon_block(call: &mut Call<'_>, request: &[u8]) -> CallRe
     let AbandonBlockRequestProto { b, src, holder, file_id } = decode(request)?;
     let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
+    let last = find_end(call, inode).await?.and_then(|end| end.last).map(|last| last.block.id);
     call.write(Mutation::AbandonBlock { path, inode, holder, block: b.block_id }).await?;
+    // The command ignores a block that the file does not have.
+    if last == Some(b.block_id) {
+        call.backend().datanodes().release(b.block_id, &[]);
+    }
     call.server.abandoned.add(inode);
     Ok(Vec::new())
 }
@@ -224,7 +224,8 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
         let message = format!("Client (={client_name:.256}) is not the lease owner of {path}");
         return Err(FsError::new(ErrorKind::LeaseExpired, message).into());
     }
-    if call.backend().security().is_on() && last.is_none_or(|last| last.block.id != blk.block_id) {
+    let is_last = last.is_some_and(|last| last.block.id == blk.block_id);
+    if call.backend().security().is_on() && !is_last {
         let message = format!("blk_{} is not the last block of {path}", blk.block_id);
         return Err(FsError::new(ErrorKind::AccessControl, message).into());
     }
@@ -261,7 +262,14 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
         ..LocatedBlockProto::default()
     };
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
+    if is_last {
+        datanodes.release(block.b.block_id, &placement.existing);
+    }
     let chosen = datanodes.choose(&placement, now);
+    if is_last {
+        let targets = chosen.iter().take(file.replication.into()).map(Location::target);
+        datanodes.reserve(block.b.block_id, &Vec::from_iter(targets), file.block_size);
+    }
     // An error would also stop the clients that can continue with a shorter pipeline.
     if chosen.is_empty()
         && placement.replicas > 0
@@ -308,6 +316,7 @@ pub(super) async fn update_pipeline(call: &mut Call<'_>, request: &[u8]) -> Call
         decode(request)?;
     check_storages(new_nodes.len(), storage_ids.len())?;
     file_rights::require(call, Subject::Block(old_block.block_id), Access::WRITE).await?;
+    let kept = Vec::from_iter(new_nodes.iter().map(|node| node.datanode_uuid.clone()));
     let pipeline = new_nodes
         .into_iter()
         .zip(storage_ids)
@@ -320,5 +329,6 @@ pub(super) async fn update_pipeline(call: &mut Call<'_>, request: &[u8]) -> Call
         pipeline,
     };
     call.write_at_most_once(mutation).await?;
+    call.backend().datanodes().release(old_block.block_id, &kept);
     Ok(Vec::new())
 }

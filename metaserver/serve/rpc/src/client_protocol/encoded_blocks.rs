@@ -1,9 +1,9 @@
 //! Encodes the locations of blocks directly, for the calls of query engines.
 //!
-//! The DataNodes make up most of such a response, and each is encoded only once. Unusual blocks
-//! use the generated messages of [`Locator`].
+//! The DataNodes make up most of such a response, and all calls share their encodings. Unusual
+//! blocks use the generated messages of [`Locator`].
 
-use metafs_datanodes::{Location, ReplicaFinder};
+use metafs_datanodes::{EncodedLocation, ReplicaFinder};
 use metafs_frontend::{CommittedView, file_end};
 use metafs_namespace::blocks::{FileBlock, FileBlocks};
 use metafs_namespace::inode::Inode;
@@ -88,16 +88,9 @@ pub(super) fn listing(
     Ok(Encoded { bytes, lacks_locations: blocks.lacks_locations })
 }
 
-struct Storage {
-    /// A `DatanodeInfoProto`.
-    datanode: Vec<u8>,
-    kind: u64,
-    id: String,
-}
-
 struct Blocks<'a> {
     locator: &'a Locator<'a>,
-    finder: ReplicaFinder<'a, Storage>,
+    finder: ReplicaFinder<'a>,
     /// The `LocatedBlockProto` that was encoded last.
     block: Vec<u8>,
     lacks_locations: bool,
@@ -105,12 +98,12 @@ struct Blocks<'a> {
 
 impl<'a> Blocks<'a> {
     fn new(locator: &'a Locator<'a>) -> Self {
-        let describe = |Location { datanode, storage, kind, .. }| Storage {
-            datanode: datanode_info(datanode).encode_to_vec(),
-            kind: storage_type(kind) as u64,
-            id: storage,
+        let finder = ReplicaFinder {
+            datanodes: locator.datanodes,
+            client: locator.client,
+            now: locator.now,
+            encode: |datanode| datanode_info(datanode).encode_to_vec(),
         };
-        let finder = ReplicaFinder::new(locator.datanodes, locator.client, locator.now, describe);
         Self { locator, finder, block: Vec::new(), lacks_locations: false }
     }
 
@@ -164,28 +157,30 @@ impl<'a> Blocks<'a> {
         let is_plain = stored.is_finished()
             && !self.locator.is_tiered(stored)
             && !self.locator.addresses.are_external();
-        let Some(storages) = is_plain.then(|| self.finder.healthy(&stored.block)).flatten() else {
-            let located = self.locator.block_of(file, *offset, stored);
-            self.block = located.encode_to_vec();
-            return !located.locs.is_empty();
+        let put = |storages: &[EncodedLocation<'_>]| {
+            self.block.clear();
+            self.block.reserve(FILE_SIZE / 2);
+            let mut out = Encoder(&mut self.block);
+            let extended = out.begin_message(1);
+            out.bytes(1, self.locator.pool.as_bytes());
+            out.number(2, stored.block.id);
+            out.number(3, stored.block.generation_stamp);
+            out.number(4, file_end::clip(file, *offset, stored).length);
+            out.end_message(extended);
+            out.number(2, *offset);
+            storages.iter().for_each(|storage| out.bytes(3, storage.datanode));
+            out.number(4, false.into());
+            let token = out.begin_message(5);
+            (1..=4).for_each(|field| out.bytes(field, &[]));
+            out.end_message(token);
+            storages.iter().for_each(|storage| out.number(7, storage_type(storage.kind) as u64));
+            storages.iter().for_each(|own| out.bytes(8, own.storage.as_bytes()));
         };
-        self.block.clear();
-        self.block.reserve(FILE_SIZE / 2);
-        let mut out = Encoder(&mut self.block);
-        let extended = out.begin_message(1);
-        out.bytes(1, self.locator.pool.as_bytes());
-        out.number(2, stored.block.id);
-        out.number(3, stored.block.generation_stamp);
-        out.number(4, file_end::clip(file, *offset, stored).length);
-        out.end_message(extended);
-        out.number(2, *offset);
-        storages.iter().for_each(|storage| out.bytes(3, &storage.datanode));
-        out.number(4, false.into());
-        let token = out.begin_message(5);
-        (1..=4).for_each(|field| out.bytes(field, &[]));
-        out.end_message(token);
-        storages.iter().for_each(|storage| out.number(7, storage.kind));
-        storages.iter().for_each(|storage| out.bytes(8, storage.id.as_bytes()));
-        true
+        if is_plain && self.finder.healthy(&stored.block, put) {
+            return true;
+        }
+        let located = self.locator.block_of(file, *offset, stored);
+        self.block = located.encode_to_vec();
+        !located.locs.is_empty()
     }
 }

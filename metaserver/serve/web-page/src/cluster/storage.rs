@@ -45,8 +45,8 @@ pub(crate) fn datanodes(known: &Datanodes, client: &Client) -> Result<Response, 
 }
 
 fn describe(known: &Datanodes, info: DatanodeInfo) -> Datanode {
-    let disks = info.storages.into_iter().map(|report| Disk {
-        id: report.storage,
+    let disks = info.storages.iter().map(|report| Disk {
+        id: report.storage.clone(),
         kind: report.kind.name(),
         failed: report.failed,
         capacity: report.capacity,

@@ -184,12 +184,14 @@ impl Writer {
             let Reply::BlockAdded(added) = repeat(cluster, add).await? else {
                 return Err(failure("The block was added without a reply"));
             };
+            cluster.datanodes().reserve(added.block.id, &added.pipeline, request.block_size);
             let mut writer = FanOut::open(cluster, added.block, None, locations).await;
             let Err(rejected) = writer.check() else { return Ok(writer) };
             error = rejected;
             self.excluded.append(&mut writer.failed);
             let ((path, inode, holder), block) = (self.names(), added.block.id);
             repeat(cluster, Mutation::AbandonBlock { path, inode, holder, block }).await?;
+            cluster.datanodes().release(block, &[]);
         }
         Err(error)
     }

@@ -8,10 +8,12 @@ use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 
 use super::Backup;
+use crate::datanode::Datanode;
 use crate::job_board::Lane;
 use crate::manager::round::Round;
 use crate::manager::{STEP, copies, deletions};
-use crate::rules::{Holder, Priority, objects};
+use crate::reservations::Purpose;
+use crate::rules::{Holder, objects};
 use crate::state::State;
 use crate::storage_types::Fallback;
 use crate::{Datanodes, Location};
@@ -192,11 +194,14 @@ fn load(
     if !objects::lacks_replica(block, holders) {
         return None;
     }
-    let shortage = (1, Priority::LastReplica);
-    let mut request = copies::placement_request(state, round, block, holders, shortage);
+    let mut request = copies::placement_request(state, round, block, holders, 1);
     // A restored cluster may have other disks than the former one.
     request.types.fallback = Fallback::Any;
-    if let Some(location) = state.choose(&request, &mut rng, round.now).pop() {
+    // An earlier load has failed.
+    state.reservations.release_block(block.block.id, |_, purpose| purpose == Purpose::Copy);
+    let is_fit = |datanode: &Datanode| copies::may_receive(datanode, &block.block, round);
+    if let Some(location) = state.choose(&request, &is_fit, &mut rng, round.now).pop() {
+        state.reserve(block.block.id, &[location.target()], request.block_size, Purpose::Copy);
         return Some(Task::Load(target(location)));
     }
     let obstacle = objects::obstacle(block, holders, round.pool.last_generation_stamp)?;

@@ -6,6 +6,7 @@ mod failures;
 mod favored;
 mod moves;
 mod reports;
+mod reservations;
 mod rolling_upgrade;
 mod snapshots;
 mod tokens;

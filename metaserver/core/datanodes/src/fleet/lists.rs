@@ -1,0 +1,44 @@
+//! Lists of DataNodes by a key.
+
+use std::collections::HashMap;
+use std::hash::Hash;
+
+use super::Index;
+
+/// Each list is sorted, and none is empty.
+#[derive(Debug)]
+pub(super) struct Lists<K>(HashMap<K, Vec<Index>>);
+
+impl<K> Default for Lists<K> {
+    fn default() -> Self {
+        Self(HashMap::new())
+    }
+}
+
+impl<K: Eq + Hash> Lists<K> {
+    pub fn get(&self, key: &K) -> &[Index] {
+        self.0.get(key).map(Vec::as_slice).unwrap_or_default()
+    }
+
+    /// Counts the lists.
+    pub fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    pub fn insert(&mut self, key: K, index: Index) {
+        let list = self.0.entry(key).or_default();
+        if let Err(at) = list.binary_search(&index) {
+            list.insert(at, index);
+        }
+    }
+
+    pub fn remove(&mut self, key: &K, index: Index) {
+        let Some(list) = self.0.get_mut(key) else { return };
+        if let Ok(at) = list.binary_search(&index) {
+            list.remove(at);
+        }
+        if list.is_empty() {
+            self.0.remove(key);
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! Chooses DataNodes for the replicas of a block. Pure.
+//!
+//! These are HDFS's rules (`BlockPlacementPolicyDefault`). The first replica goes to the writer's
+//! own DataNode, the second one to another rack, and the third one to the rack of the second.
+//! DataNodes that are equal under the rules are chosen at random.
+//!
+//! A DataNode gets at most one replica of a block, and needs a disk with room. Overloaded DataNodes
+//! are chosen only if the block would have too few replicas otherwise, and stale ones only if it
+//! would have none. A fallback of the storage policy is used when no DataNode has a wanted type,
+//! or when all replicas would be in one rack otherwise.
+
+mod search;
+
+use std::collections::{BTreeMap, HashSet};
+use std::net::IpAddr;
+use std::time::Instant;
+
+use metafs_namespace::storage_type::StorageType;
+use rand::Rng;
+
+use crate::StorageReport;
+use crate::datanode::Datanode;
+use crate::fleet::{Index, Tally};
+use crate::locality::Position;
+use crate::state::State;
+use crate::storage_types::{Types, satisfy};
+use search::Search;
+
+/// The rack of DataNodes for which the settings name none.
+pub const DEFAULT_RACK: &str = "/default-rack";
+
+/// So many transfers never overload a DataNode, however idle the others are.
+const MIN_OVERLOAD: usize = 16;
+
+/// What a new block needs, or a pipeline that lost a DataNode.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Request {
+    /// Number of replicas to place.
+    pub replicas: usize,
+    /// Bytes for which each DataNode must have room: the block size of the file.
+    pub block_size: u64,
+    /// The address of the client that writes. `None`: its location does not matter.
+    pub writer: Option<IpAddr>,
+    /// Whether the writer's own DataNode is only the last resort (`NO_LOCAL_WRITE`).
+    pub avoid_writer: bool,
+    /// UUIDs of DataNodes that have a replica of the block already. They are not chosen again.
+    pub existing: Vec<String>,
+    /// UUIDs of DataNodes that the client cannot use.
+    pub excluded: Vec<String>,
+    /// DataNodes that the client prefers: a host name or an IP address, with or without a port.
+    pub favored: Vec<String>,
+    pub types: Types,
+}
+
+/// A DataNode for a new replica, and its storage.
+#[derive(Clone, Copy)]
+pub(crate) struct Choice<'a> {
+    pub datanode: &'a Datanode,
+    pub storage: &'a StorageReport,
+}
+
+/// Which of the DataNodes in service an attempt may use.
+#[derive(Clone, Copy)]
+enum Demand {
+    /// Neither stale nor overloaded ones.
+    Idle,
+    /// No stale ones.
+    Answering,
+    Any,
+}
+
+/// Returns the disk of a type with the most room; `None`: there is no room for the block.
+///
+/// `reserved` is the size of the blocks that are on their way to the DataNode.
+pub fn choose_storage<'a>(
+    storages: impl Iterator<Item = &'a StorageReport>,
+    storage_type: StorageType,
+    block_size: u64,
+    reserved: u64,
+) -> Option<&'a StorageReport> {
+    let (mut room, mut largest) = (0_u64, None::<&StorageReport>);
+    for storage in storages.filter(|own| own.kind.storage_type() == Some(storage_type)) {
+        if !storage.failed && storage.remaining >= block_size {
+            room = room.saturating_add(storage.remaining);
+            largest =
+                largest.filter(|other| other.remaining >= storage.remaining).or(Some(storage));
+        }
+    }
+    largest.filter(|_| room >= block_size.saturating_add(reserved))
+}
+
+/// Returns the limit of replicas of a block on one rack.
+fn max_per_rack(replicas: usize, racks: usize) -> usize {
+    if replicas <= 1 || racks <= 1 {
+        return replicas;
+    }
+    // The replicas must not all be on one rack.
+    ((replicas - 1) / racks + 2).min(replicas - 1)
+}
+
+/// The rules for one request.
+pub(crate) struct Policy<'a> {
+    state: &'a State,
+    tally: &'a Tally,
+    request: &'a Request,
+    is_fit: &'a dyn Fn(&Datanode) -> bool,
+    now: Instant,
+    writer: Option<Position<'a>>,
+    /// UUIDs.
+    unusable: HashSet<&'a str>,
+    /// Positions of the favored DataNodes.
+    favored: BTreeMap<Index, usize>,
+    /// The racks of the existing replicas, in the order of the pipeline.
+    existing: Vec<&'a str>,
+    max_per_rack: usize,
+    /// Twice the average. DataNodes with more are overloaded.
+    max_transfers: usize,
+}
+
+impl<'a> Policy<'a> {
+    /// `is_fit` excludes DataNodes that the request could name only after a visit of all.
+    pub fn new(
+        state: &'a State,
+        tally: &'a Tally,
+        request: &'a Request,
+        is_fit: &'a dyn Fn(&Datanode) -> bool,
+        now: Instant,
+    ) -> Self {
+        let (mut unusable, mut existing) = (HashSet::new(), Vec::new());
+        for uuid in &request.existing {
+            if unusable.insert(uuid.as_str())
+                && let Some(datanode) = state.datanodes.get(uuid)
+                && datanode.is_in_service(now)
+            {
+                existing.push(&*datanode.rack);
+            }
+        }
+        unusable.extend(request.excluded.iter().map(String::as_str));
+        let mut favored = BTreeMap::new();
+        for (position, name) in request.favored.iter().take(request.replicas).enumerate() {
+            for datanode in state.datanodes.named(name) {
+                favored.entry(datanode.index).or_insert(position);
+            }
+        }
+        let counts = &tally.counts;
+        let replicas = existing.len().saturating_add(request.replicas).min(counts.in_service);
+        let twice_average = (2 * counts.transfers).checked_div(counts.answering).unwrap_or(0);
+        Self {
+            state,
+            tally,
+            request,
+            is_fit,
+            now,
+            writer: request.writer.map(|address| state.position(address)),
+            unusable,
+            favored,
+            existing,
+            max_per_rack: max_per_rack(replicas, tally.racks()),
+            max_transfers: twice_average.max(MIN_OVERLOAD),
+        }
+    }
+
+    /// Returns the DataNodes for new replicas in the order of the pipeline. They may be fewer than
+    /// the request wants.
+    pub fn choose(&self, rng: &mut impl Rng) -> Vec<Choice<'_>> {
+        let idle = self.attempt(Demand::Idle, &[], rng);
+        if idle.len() >= self.request.replicas {
+            return idle;
+        }
+        let (fallbacks, counts) = (self.request.types.fallbacks(), &self.tally.counts);
+        let answering = self.attempt(Demand::Answering, fallbacks, rng);
+        if answering.is_empty() && counts.answering < counts.in_service {
+            return self.attempt(Demand::Any, fallbacks, rng);
+        }
+        answering
+    }
+
+    fn attempt(
+        &self,
+        demand: Demand,
+        fallbacks: &[StorageType],
+        rng: &mut impl Rng,
+    ) -> Vec<Choice<'_>> {
+        let (replicas, types) = (self.request.replicas, &self.request.types);
+        // With one more than there are DataNodes, a single one can have either type of the policy.
+        let mut wanted = types.wanted(replicas.min(self.tally.counts.in_service + 1));
+        let mut search = Search::new(self, demand);
+        while search.chosen.len() < replicas
+            && let Some((&first, &last)) = wanted.first().zip(wanted.last())
+        {
+            // A policy has at most two types.
+            let pairs = [[first, last]].into_iter().chain(fallbacks.iter().map(|own| [*own; 2]));
+            let mut options = pairs.filter_map(|pair| search.best(pair, rng));
+            let Some(best) = options.next() else { break };
+            let best = match search.leaves_one_rack(&best) {
+                // The caller tries again with its fallbacks.
+                true if fallbacks != types.fallbacks() => break,
+                true => options.find(|other| !search.leaves_one_rack(other)).unwrap_or(best),
+                false => best,
+            };
+            satisfy(&mut wanted, best.storage.kind);
+            search.add(best);
+        }
+        search.chosen
+    }
+
+    fn may_use(&self, datanode: &Datanode, demand: Demand) -> bool {
+        let is_answering = !datanode.is_stale(self.now);
+        let meets_demand = match demand {
+            Demand::Idle => is_answering && (datanode.transfers as usize) <= self.max_transfers,
+            Demand::Answering => is_answering,
+            Demand::Any => true,
+        };
+        (self.is_fit)(datanode)
+            && meets_demand
+            && datanode.is_in_service(self.now)
+            && !self.unusable.contains(datanode.registration.uuid.as_str())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,49 @@
+//! Chooses the DataNodes for the blocks that clients write, and reserves room on them.
+
+use std::time::Instant;
+
+use metafs_namespace::blocks::Target;
+
+use super::Datanodes;
+use crate::datanode::Datanode;
+use crate::reservations::Purpose;
+use crate::{Location, Registration, placement};
+
+impl Datanodes {
+    /// Chooses DataNodes for new replicas of a block; see [`placement`]. It reserves no room.
+    pub fn choose(&self, request: &placement::Request, now: Instant) -> Vec<Location> {
+        self.choose_among(request, |_| true, now)
+    }
+
+    /// Like [`Self::choose`]. `is_fit` runs under the lock, so it must not use this registry.
+    pub fn choose_among(
+        &self,
+        request: &placement::Request,
+        is_fit: impl Fn(&Registration) -> bool,
+        now: Instant,
+    ) -> Vec<Location> {
+        let is_fit = |datanode: &Datanode| is_fit(&datanode.registration);
+        self.state.read().choose(request, &is_fit, &mut rand::rng(), now)
+    }
+
+    /// Reserves room for a block that the namespace has. A repeated call reserves no more.
+    pub fn reserve(&self, id: u64, targets: &[Target], bytes: u64) {
+        self.state.write().reserve(id, targets, bytes, Purpose::Write);
+    }
+
+    /// Like [`Self::reserve`], and records the block for [`Self::is_unconfirmed`].
+    pub fn expect_block(&self, id: u64, targets: &[Target], bytes: u64) {
+        let mut state = self.state.write();
+        state.unconfirmed.insert(id);
+        state.reserve(id, targets, bytes, Purpose::Write);
+    }
+
+    /// Releases the room of a block on the DataNodes that its writer has given up. `kept` has the
+    /// UUIDs of the others.
+    pub fn release(&self, id: u64, kept: &[String]) {
+        let state = &mut *self.state.write();
+        let is_kept =
+            |at| state.datanodes.at(at).is_some_and(|own| kept.contains(&own.registration.uuid));
+        state.reservations.release_block(id, |at, own| own == Purpose::Write && !is_kept(at));
+    }
+}
