@@ -67,6 +67,7 @@ impl Replica {
         }
         let fatal = volume.fatal.clone();
         let node = Node::start(config, volume, store.clone()).await?;
+        store.start_warming();
         Ok(Arc::new(Self { node, store, fatal }))
     }
 

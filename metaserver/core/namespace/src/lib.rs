@@ -84,8 +84,8 @@ pub use rows::changes::{RowChange, RowChanges};
 pub use rows::map::RowMap;
 pub use rows::memory::MemoryRows;
 pub use rows::{
-    Changes, Children, Rows, read_child, read_children, read_dentry, read_inode, read_page,
-    read_settings, read_state,
+    Changes, Children, Rows, read_child, read_children, read_dentry, read_entries, read_inode,
+    read_page, read_settings, read_state,
 };
 pub use settings::Settings;
 pub use subtree::listable::ListCheck;

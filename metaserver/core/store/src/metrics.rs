@@ -58,6 +58,21 @@ impl Collector for StoreMetrics {
             let total = ConstCounter::new(value);
             total.encode(encoder.encode_descriptor(name, help, None, total.metric_type())?)?;
         }
+        for (name, help, value) in [
+            (
+                "metafs_row_cache_warming",
+                "Whether the server is warming its cache of rows",
+                i64::from(self.0.is_warming()),
+            ),
+            (
+                "metafs_row_cache_bytes",
+                "Bytes of the cached directories, closed files and blocks",
+                self.0.cached_bytes() as i64,
+            ),
+        ] {
+            let gauge = ConstGauge::new(value);
+            gauge.encode(encoder.encode_descriptor(name, help, None, gauge.metric_type())?)?;
+        }
         if let Some(bytes) = self.0.event_bytes() {
             let gauge = ConstGauge::new(i64::try_from(bytes).unwrap_or(i64::MAX));
             let (name, help) = ("metafs_event_log_bytes", "Bytes of the events that are kept");

@@ -27,6 +27,9 @@ use crate::tiers::storage_policy::StoragePolicy;
 /// The limit of blocks of one file (`dfs.namenode.fs-limits.max-blocks-per-file`).
 pub const MAX_BLOCKS: u32 = 10_000;
 
+/// The blocks of a file with at most so many are read one by one, which a cache can answer.
+pub const FEW_BLOCKS: u32 = 8;
+
 /// The limit of a file's replication (`dfs.replication.max`).
 pub const MAX_REPLICATION: u16 = 512;
 

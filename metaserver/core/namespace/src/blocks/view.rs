@@ -6,7 +6,9 @@ use bytes::Bytes;
 
 use crate::block_backup::{Eras, Piece};
 use crate::blocks::block_ids::Jump;
-use crate::blocks::{BlockOwner, BlockPool, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock};
+use crate::blocks::{
+    BlockOwner, BlockPool, FEW_BLOCKS, FileBlock, FileBlocks, RECOVERY_HOLDER, StoredBlock,
+};
 use crate::caller::Caller;
 use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
@@ -18,9 +20,6 @@ use crate::settings::DatanodeSettings;
 use crate::snapshots::FileRef;
 use crate::undelete::KEPT_PARENT;
 use crate::view::View;
-
-/// The blocks of a file with at most so many are read one by one, which a cache can answer.
-const FEW_BLOCKS: u32 = 8;
 
 impl<R: Rows + ?Sized> View<'_, R> {
     /// What identifies the cluster for DataNodes; `None`: the leader has not created it yet.

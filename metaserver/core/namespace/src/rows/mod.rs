@@ -112,7 +112,7 @@ pub struct Children {
 }
 
 impl Children {
-    pub(crate) fn new(inodes: Vec<Arc<Inode>>) -> Arc<Self> {
+    pub fn new(inodes: Vec<Arc<Inode>>) -> Arc<Self> {
         Arc::new(Self { inodes, encoded: OnceLock::new() })
     }
 
@@ -279,7 +279,10 @@ pub fn read_page<R: Rows + ?Sized>(
 
 /// Reads up to `limit` entries of a directory, sorted by name, after the name `after`. An empty
 /// name precedes all others.
-pub(crate) fn read_entries<R: Rows + ?Sized>(
+///
+/// # Errors
+/// If a row cannot be read.
+pub fn read_entries<R: Rows + ?Sized>(
     rows: &R,
     directory: u64,
     after: &[u8],

@@ -1,7 +1,7 @@
 //! Lets only what is read again soon into a table of decoded values.
 //!
-//! In a namespace that is much larger than the cache, most files are read once. They would displace
-//! the directories, which each path needs, and freeing them later costs more than decoding them.
+//! In a large namespace, most values are read once. They would displace those that many calls need,
+//! and freeing them later costs more than decoding them.
 
 use std::sync::atomic::{AtomicU16, Ordering};
 

@@ -1,20 +1,30 @@
 //! Keeps rows in memory, in the forms that reads need.
 //!
-//! [`Cached`] puts a [`Cache`] in front of any rows, and answers exactly as they would. One rule
-//! keeps it so: **a batch replaces or drops all that is cached under the key of a row that it
-//! changes, and at the place of that row.** A place is a directory and a name. Only
-//! [`Cache::publish`] applies the rule; the tables know nothing of batches. See
-//! `docs/adr/0036-path-caches.md`.
+//! [`Cached`] puts a [`Cache`] in front of any rows, and answers exactly as they would. Two rules
+//! keep it so; see `docs/adr/0036-path-caches.md`.
+//!
+//! - `tables`: **a batch replaces or drops all that is cached under the key of a row that it
+//!   changes, and at the place of that row.** A place is a directory and a name.
+//! - `versioned`: **a reader uses or adds an item only if no batch after its version changed it.**
+//!
+//! Most of the memory is in `groups`. A `group` consists of `pack`s, which hold `records` in the
+//! encoding of `delta`. These know nothing of batches.
 
 mod admission;
-mod entries;
-mod pages;
-mod paths;
+mod delta;
+mod group;
+mod groups;
+mod pack;
+mod preload;
 mod read;
-mod slots;
+mod records;
+mod stamps;
 mod tables;
 #[cfg(test)]
 mod testing;
+#[cfg(test)]
+mod tests;
+mod versioned;
 mod weight;
 
 pub(crate) use read::{Access, Cached};

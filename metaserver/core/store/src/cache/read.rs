@@ -3,15 +3,15 @@
 use std::borrow::Cow;
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use metafs_namespace::blocks::FileBlock;
-use metafs_namespace::inode::{Dentry, Inode, Kind};
+use metafs_namespace::inode::{Dentry, Inode};
 use metafs_namespace::state::State;
-use metafs_namespace::{Children, Rows, RowsError, Settings, read_child, read_children, read_page};
+use metafs_namespace::{Children, Rows, RowsError, Settings, keys, read_child, read_entries};
 
-use super::tables::{Cache, is_hot, is_in_use};
+use super::tables::{Cache, is_hot};
+use super::versioned::{Child, Versioned};
 use crate::place::Place;
 
 /// Lends the cache. No batch is published meanwhile, so `f` must not read rows or call `with`.
@@ -35,19 +35,64 @@ pub(crate) struct Cached<A, R> {
 }
 
 impl<A: Access, R: Rows> Cached<A, R> {
-    fn find<T>(&self, f: impl FnOnce(&Cache) -> Option<T>) -> Option<T> {
-        self.cache.with(|cache| if cache.version() == self.version { f(cache) } else { None })
+    pub(super) fn find<T>(&self, f: impl FnOnce(Versioned<'_>) -> Option<T>) -> Option<T> {
+        self.cache.with(|cache| f(Versioned { cache, version: self.version }))
     }
 
-    fn fill(&self, f: impl FnOnce(&Cache)) {
-        self.find(|cache| self.fills.then(|| f(cache)));
+    fn fill(&self, f: impl FnOnce(Versioned<'_>)) {
+        if self.fills {
+            self.cache.with(|cache| f(Versioned { cache, version: self.version }));
+        }
     }
 
-    fn uncached_child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
-        let Some(entry) = self.dentry(parent, name)? else { return Ok(None) };
+    /// Reads the inode of a committed entry.
+    fn follow(
+        &self,
+        parent: u64,
+        name: &[u8],
+        entry: Dentry,
+    ) -> Result<Option<Arc<Inode>>, RowsError> {
         // The second read reports an entry without an inode.
         self.inode_of(parent, name, entry)?
             .map_or_else(|| read_child(self, parent, name), |inode| Ok(Some(inode)))
+    }
+
+    /// Lists a directory without a scan; `None`: the cache may lack entries.
+    fn known_children(&self, directory: u64) -> Result<Option<Vec<Arc<Inode>>>, RowsError> {
+        let Some((mut inodes, others)) = self.find(|c| c.children(directory)) else {
+            return Ok(None);
+        };
+        for (name, entry) in others {
+            match self.inode_of(directory, &name, entry)? {
+                Some(inode) if inode.is_at(directory, &name) => inodes.push(inode),
+                // In a bulk load, an inode may not match its entry yet.
+                _ => return Ok(None),
+            }
+        }
+        inodes.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+        Ok(Some(inodes))
+    }
+
+    fn scan_page(
+        &self,
+        directory: u64,
+        after: &[u8],
+        limit: usize,
+    ) -> Result<Vec<Arc<Inode>>, RowsError> {
+        let entries = read_entries(&self.rows, directory, after, limit)?;
+        let mut inodes = Vec::with_capacity(entries.len());
+        for (name, entry) in &entries {
+            if let Some(inode) = self.find(|c| c.child(Place::new(directory, name))?.inode()) {
+                inodes.push(inode);
+            } else {
+                self.fill(|c| c.add_entry(Place::new(directory, name), Some(*entry)));
+                inodes.extend(self.follow(directory, name, *entry)?);
+            }
+        }
+        if after.is_empty() && entries.len() < limit {
+            self.fill(|c| c.add_count(directory, entries.len()));
+        }
+        Ok(inodes)
     }
 }
 
@@ -56,10 +101,10 @@ impl<A: Access, R: Rows> Rows for Cached<A, R> {
         if !is_hot(key) {
             return self.rows.get(key);
         }
-        if let Some(value) = self.find(|c| c.hot.get(key)) {
+        if let Some(value) = self.find(|c| c.row(key)) {
             return Ok(value);
         }
-        self.rows.get(key).inspect(|value| self.fill(|c| c.hot.insert(key.to_vec(), value.clone())))
+        self.rows.get(key).inspect(|value| self.fill(|c| c.add_row(key, value.clone())))
     }
 
     fn scan(
@@ -81,21 +126,21 @@ impl<A: Access, R: Rows> Rows for Cached<A, R> {
     }
 
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-        if let Some(inode) = self.find(|c| c.inodes.get(&id)) {
+        if let Some(inode) = self.find(|c| c.inode(id)) {
             return Ok(Some(inode));
         }
-        Ok(self.rows.inode(id)?.inspect(|inode| self.fill(|c| c.inodes.insert(id, inode.clone()))))
+        Ok(self.rows.inode(id)?.inspect(|inode| self.fill(|c| c.add_inode(inode))))
     }
 
+    /// Commands call this, so only the rows say that a name is absent. The cache assumes that a new
+    /// directory is empty, and no replica's state may depend on an assumption.
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
         let place = Place::new(parent, name);
-        if let Some(entry) = self.find(|c| c.entries.dentry(place)) {
+        if let Some(entry) = self.find(|c| c.entry(place)) {
             return Ok(Some(entry));
         }
-        Ok(self
-            .rows
-            .dentry(parent, name)?
-            .inspect(|entry| self.fill(|c| c.entries.set_dentry(place, Some(*entry)))))
+        let entry = self.rows.dentry(parent, name)?;
+        Ok(entry.inspect(|_| self.fill(|c| c.add_entry(place, entry))))
     }
 
     fn inode_of(
@@ -104,84 +149,68 @@ impl<A: Access, R: Rows> Rows for Cached<A, R> {
         name: &[u8],
         entry: Dentry,
     ) -> Result<Option<Arc<Inode>>, RowsError> {
-        if entry.kind == Kind::File
-            && let Some(inode) = self.find(|c| c.entries.file(Place::new(parent, name)))
-            && inode.id == entry.child
-        {
-            return Ok(Some(Arc::new(inode)));
-        }
-        if entry.kind != Kind::File {
-            return self.inode(entry.child);
-        }
-        if let Some(inode) = self.find(|c| c.inodes.get(&entry.child)) {
+        if let Some(inode) = self.find(|c| c.inode_of(parent, name, entry)) {
             return Ok(Some(inode));
         }
-        // The table of entries does not keep open files, or those with an ACL.
-        Ok(self.rows.inode(entry.child)?.inspect(|inode| {
-            let place = Place::new(parent, name);
-            if inode.acl.is_some()
-                || is_in_use(inode)
-                || self.cache.with(|c| c.reread.is_repeated(place.hash))
-            {
-                self.fill(|c| c.inodes.insert(entry.child, inode.clone()));
+        let Some(inode) = self.rows.inode(entry.child)? else { return Ok(None) };
+        self.fill(|cache| {
+            if !cache.add_to_entry(&inode) {
+                cache.add_inode(&inode);
             }
-        }))
+        });
+        Ok(Some(inode))
     }
 
     fn child(&self, parent: u64, name: &[u8]) -> Result<Option<Arc<Inode>>, RowsError> {
         let place = Place::new(parent, name);
-        if let Some(inode) = self.find(|c| c.paths.get(place)) {
-            return Ok(Some(inode));
-        }
-        let inode = match self.find(|c| c.entries.file(place)) {
-            Some(inode) => Arc::new(inode),
-            None => match self.uncached_child(parent, name)? {
-                Some(inode) if inode.is_at(parent, name) => {
-                    self.fill(|c| c.entries.set_inode(place, &inode));
-                    inode
-                }
-                // In a bulk load, an inode may not match its entry yet.
-                other => return Ok(other),
-            },
+        let entry = match self.find(|c| c.child(place)) {
+            Some(Child::Inode(inode)) => return Ok(Some(inode)),
+            Some(Child::Entry(entry)) => Some(entry),
+            Some(Child::Absent) => None,
+            None => {
+                let entry = self.rows.dentry(parent, name)?;
+                self.fill(|c| c.add_entry(place, entry));
+                entry
+            }
         };
-        if inode.is_directory() || self.cache.with(|c| c.read_files.is_repeated(place.hash)) {
-            self.fill(|c| c.paths.insert(place, &inode));
-        }
-        Ok(Some(inode))
+        entry.map_or(Ok(None), |entry| self.follow(parent, name, entry))
     }
 
     fn children(&self, directory: u64) -> Result<Arc<Children>, RowsError> {
-        if let Some(listing) = self.find(|c| c.listings.get(&directory)) {
+        let key = (directory, Vec::new(), usize::MAX);
+        if let Some(listing) = self.find(|c| c.page(&key)) {
             return Ok(listing);
         }
-        let listing = read_children(self, directory)?;
-        if self.cache.with(|c| c.listed.is_repeated(Place::new(directory, b"").hash)) {
-            self.fill(|c| c.has_listings.store(true, Ordering::Relaxed));
-            self.fill(|c| c.listings.insert(directory, listing.clone()));
-        }
+        let listing = Children::new(match self.known_children(directory)? {
+            Some(inodes) => inodes,
+            None => self.scan_page(directory, b"", usize::MAX)?,
+        });
+        self.fill(|it| {
+            if it.cache.listed.is_repeated(Place::new(directory, b"").hash) {
+                it.add_page(key, &listing);
+            }
+        });
         Ok(listing)
     }
 
     fn page(&self, directory: u64, after: &[u8], limit: usize) -> Result<Arc<Children>, RowsError> {
         let key = (directory, after.to_vec(), limit);
-        if let Some(page) = self.find(|c| c.pages.lock().get(&key)) {
+        if let Some(page) = self.find(|c| c.page(&key)) {
             return Ok(page);
         }
-        let page = read_page(self, directory, after, limit)?;
-        self.fill(|c| c.has_listings.store(true, Ordering::Relaxed));
-        self.fill(|c| c.pages.lock().insert(key, page.clone()));
+        let page = Children::new(self.scan_page(directory, after, limit)?);
+        self.fill(|c| c.add_page(key, &page));
         Ok(page)
     }
 
     fn block(&self, file: u64, index: u32) -> Result<Option<FileBlock>, RowsError> {
-        if let Some(block) = self.find(|c| c.blocks.get(&(file, index))) {
+        if let Some(block) = self.find(|c| c.block(file, index, self.fills)) {
             return Ok(Some(block));
         }
-        let block = self.rows.block(file, index)?;
-        if let Some(block) = block.as_ref().filter(|block| block.pipeline.is_none()) {
-            self.fill(|c| c.blocks.insert((file, index), block.clone()));
-        }
-        Ok(block)
+        let key = keys::block(file, index);
+        let Some(row) = self.rows.get(&key)? else { return Ok(None) };
+        self.fill(|c| c.add_block(file, index, &row));
+        keys::decode(&key, &row).map(Some)
     }
 
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {

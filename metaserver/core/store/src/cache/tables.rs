@@ -1,142 +1,166 @@
 //! The tables of the cache, and the rule that keeps them equal to the rows.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use metafs_namespace::blocks::FileBlock;
-use metafs_namespace::inode::Inode;
+use metafs_namespace::inode::{Dentry, Inode};
 use metafs_namespace::{Changes, Children, RowChange, keys};
-use parking_lot::Mutex;
 use quick_cache::sync::Cache as Table;
+use smallvec::SmallVec;
 
 use super::admission::Admission;
-use super::entries::EntryCache;
-use super::pages::PageCache;
-use super::paths::PathCache;
+use super::groups::{Groups, Key};
+use super::records::{self, BlockName};
+use super::stamps::{Item, Stamps};
 use super::weight::Weight;
 use crate::place::Place;
 
 /// Number of cached leases. Each client that writes has one.
 const MAX_LEASES: usize = 4096;
 
-/// Readers fill it through a shared reference. A change of the rows needs the only reference, so
-/// no reader can add what it has read before the change.
+/// They take 1 MiB.
+const MAX_STRIPES: u64 = 1 << 15;
+
+/// A directory, the name after which the page starts, and its limit.
+pub(super) type PageKey = (u64, Vec<u8>, usize);
+
+/// A page, and the version at which it was read.
+pub(super) type KeptPage = (Arc<Children>, u64);
+
+/// Readers fill it through a shared reference. A change of the rows needs the only reference.
 pub(crate) struct Cache {
-    /// By key: the rows of [`is_hot`], including absent ones.
+    /// Directories with their entries and closed files, and blocks, in little memory.
+    pub(super) groups: Groups,
+    /// The rows of [`is_hot`], including absent ones.
     pub(super) hot: Table<Vec<u8>, Option<Bytes>>,
-    /// By key: decoded inodes.
-    pub(super) inodes: Table<u64, Arc<Inode>, Weight>,
-    /// By place: entries and closed files, in little memory.
-    pub(super) entries: EntryCache,
-    /// By place: the decoded inodes that queries have read.
-    pub(super) paths: PathCache,
-    /// By directory: the inodes at all of its places.
-    pub(super) listings: Table<u64, Arc<Children>, Weight>,
-    /// By directory: the inodes at some of its places, if it is large.
-    pub(super) pages: Mutex<PageCache>,
-    /// By key: the blocks that queries have read, unless they have a pipeline.
+    /// Files that are open, that do not fit into a group, or that were read by their id.
+    pub(super) files: Table<u64, Arc<Inode>, Weight>,
+    /// Decoded listings. A batch only stamps them, so they may be outdated.
+    pub(super) pages: Table<PageKey, KeptPage, Weight>,
+    /// Decoded blocks without a pipeline. A listing with locations reads hundreds.
     pub(super) blocks: Table<(u64, u32), FileBlock>,
-    /// Which files enter `paths` and `inodes`, and which directories `listings`.
-    pub(super) read_files: Admission,
-    pub(super) reread: Admission,
+    /// Which small directories enter `pages`, and which blocks `blocks`.
     pub(super) listed: Admission,
-    /// Whether a listing was ever cached. A standby has none to drop.
-    pub(super) has_listings: AtomicBool,
-    version: u64,
+    pub(super) located: Admission,
+    pub(super) stamps: Stamps,
 }
 
 impl Cache {
     /// Creates an empty cache that needs about `bytes` when it is full.
     pub fn new(bytes: u64) -> Self {
-        const TYPICAL_ITEM: u64 = 256;
-        let items = |budget: u64| (budget / TYPICAL_ITEM) as usize;
-        // Listings and paths keep their inodes alive even if `inodes` has evicted them.
-        let [entries, inodes, paths, listings, pages, blocks] =
-            [16, 4, 5, 2, 3, 2].map(|parts| bytes / 32 * parts);
+        // Decoded values are for what is in use right now, so a large cache has a smaller share.
+        let part = bytes.min(128 << 20).max(bytes / 8) / 32;
+        let [files, pages, blocks] = [2, 5, 2].map(|parts: u64| part * parts);
+        let block_count = blocks as usize / (size_of::<FileBlock>() + 64);
         Self {
+            groups: Groups::new((bytes - files - pages - blocks) as usize),
             hot: Table::new(MAX_LEASES),
-            inodes: Table::with_weighter(items(inodes), inodes, Weight),
-            entries: EntryCache::new(entries),
-            paths: PathCache::new(paths),
-            // Assuming ten children in a listing.
-            listings: Table::with_weighter(items(listings) / 10, listings, Weight),
-            pages: Mutex::new(PageCache::new(pages as usize)),
-            blocks: Table::new(blocks as usize / (size_of::<FileBlock>() + 64)),
-            read_files: Admission::new(items(paths) / 2),
-            reread: Admission::new(items(inodes) / 2),
-            listed: Admission::new(items(listings) / 10),
-            has_listings: AtomicBool::new(false),
-            version: 0,
+            files: Table::with_weighter((files / 256) as usize, files, Weight),
+            // The table makes a shard for 32 items or more, and a shard must hold large pages.
+            pages: Table::with_weighter((pages >> 18) as usize, pages, Weight),
+            blocks: Table::new(block_count),
+            listed: Admission::new((pages >> 13) as usize),
+            located: Admission::new(block_count / 2),
+            stamps: Stamps::new((bytes >> 8).clamp(256, MAX_STRIPES) as usize),
         }
     }
 
     /// Rises with each change of the rows.
     pub fn version(&self) -> u64 {
-        self.version
+        self.stamps.version()
+    }
+
+    /// The version at which the cache was last created or cleared.
+    pub fn cleared(&self) -> u64 {
+        self.stamps.cleared()
+    }
+
+    /// Approximate bytes of the directories, closed files and blocks.
+    pub fn packed_bytes(&self) -> usize {
+        self.groups.size()
     }
 
     /// Replaces or drops all that is cached under the key and at the place of each changed row.
     pub fn publish(&mut self, changes: &Changes) {
-        self.version += 1;
         if !names_all_places(changes) {
             return self.clear();
         }
-        for RowChange { key, value, .. } in changes.rows.iter() {
-            if is_hot(key) {
+        self.stamps.start_version();
+        let mut new_inodes = SmallVec::<[u64; 32]>::new();
+        for RowChange { key, value, is_new } in changes.rows.iter() {
+            if key.first() == Some(&keys::table::INODE) {
+                new_inodes.extend(keys::trailing_id(key).filter(|_| is_new));
+            } else if let Some((file, index)) = keys::block_parts(key) {
+                self.set_block(file, index, value);
+            } else if is_hot(key) {
+                self.stamps.set(Item::Row(key));
                 self.hot.insert(key.to_vec(), value.map(Bytes::copy_from_slice));
-            } else if let Some(block) = keys::block_parts(key) {
-                self.blocks.remove(&block);
             }
+        }
+        new_inodes.sort_unstable();
+        // A new directory is complete only before it gets entries, and a file needs its entry.
+        let inodes = changes.inodes.iter().filter_map(|(_, inode)| inode.as_ref());
+        for inode in inodes.filter(|inode| inode.is_directory()) {
+            self.groups.change(Key::Directory(inode.id), |group| {
+                group.inode = Some(inode.clone());
+                group.is_complete |= new_inodes.binary_search(&inode.id).is_ok();
+            });
         }
         for (parent, name, entry) in &changes.dentries {
-            let place = Place::new(*parent, name);
-            self.entries.set_dentry(place, *entry);
-            self.drop_reads_of(place);
+            self.set_entry(Place::new(*parent, name), *entry);
         }
         for (id, inode) in &changes.inodes {
-            match inode {
-                Some(inode) if is_in_use(inode) => self.inodes.insert(*id, inode.clone()),
-                _ => _ = self.inodes.remove(id),
-            }
+            self.stamps.set(Item::Inode(*id));
             if let Some(inode) = inode {
-                let place = Place::of(inode);
-                self.entries.set_inode(place, inode);
-                self.drop_reads_of(place);
+                self.stamps.set(Item::Listing(inode.parent));
+                if !inode.is_directory() {
+                    self.set_file(inode);
+                }
+            } else {
+                self.files.remove(id);
+                self.groups.remove(Key::Directory(*id));
             }
         }
     }
 
-    fn drop_reads_of(&mut self, place: Place<'_>) {
-        self.paths.remove(place);
-        if self.has_listings.load(Ordering::Relaxed) {
-            self.listings.remove(&place.parent);
-            self.pages.get_mut().remove(place.parent);
+    fn set_entry(&mut self, place: Place<'_>, entry: Option<Dentry>) {
+        for item in [Item::Entry(place), Item::Entries(place.parent), Item::Listing(place.parent)] {
+            self.stamps.set(item);
         }
+        self.groups.change(Key::Directory(place.parent), |group| match entry {
+            Some(entry) => group.put(place, &records::encode_entry(entry)),
+            None => group.remove(place),
+        });
+    }
+
+    fn set_file(&mut self, file: &Arc<Inode>) {
+        if records::is_open(file) {
+            self.files.insert(file.id, file.clone());
+        } else {
+            self.files.remove(&file.id);
+        }
+        self.groups.change(Key::Directory(file.parent), |group| records::set_file(group, file));
+    }
+
+    fn set_block(&mut self, file: u64, index: u32, row: Option<&[u8]>) {
+        self.stamps.set(Item::Blocks(file));
+        self.blocks.remove(&(file, index));
+        let Some(name) = BlockName::new(file, index) else { return };
+        self.groups.change(name.key(), |group| match row {
+            Some(row) if records::is_settled(row) => group.put(name.place(), row),
+            _ => group.remove(name.place()),
+        });
     }
 
     pub fn clear(&mut self) {
-        let Self {
-            hot,
-            inodes,
-            entries,
-            paths,
-            listings,
-            pages,
-            blocks,
-            read_files: _,
-            reread: _,
-            listed: _,
-            has_listings: _,
-            version,
-        } = self;
-        *version += 1;
+        let Self { groups, hot, files, pages, blocks, listed: _, located: _, stamps } = self;
+        stamps.start_version();
+        stamps.set_all();
+        groups.clear();
         hot.clear();
-        inodes.clear();
-        entries.clear();
-        paths.clear();
-        listings.clear();
-        pages.get_mut().clear();
+        files.clear();
+        pages.clear();
         blocks.clear();
     }
 }
@@ -150,21 +174,13 @@ fn names_all_places(changes: &Changes) -> bool {
         && changes.cleared.iter().all(|prefix| prefix.starts_with(keys::RETRY_PREFIX))
 }
 
-/// Whether commands will probably need a changed inode again: an open file, or a directory with
-/// entries.
-///
-/// Other inodes would displace these, so only a read caches them. The entry cache has closed files.
-pub(super) fn is_in_use(inode: &Inode) -> bool {
-    inode.file().is_some_and(|file| file.lease.is_some())
-        || inode.directory().is_some_and(|directory| directory.children > 0)
-}
-
 /// Whether a row is cached as it is stored.
 ///
 /// Every written file creates and deletes a lease, so a lookup in RocksDB would have to skip many
 /// tombstones. Every write reads the row of safe mode, and every located block that of the pool.
-/// Every kept deletion changes the kept totals.
+/// Every kept deletion changes the kept totals. Every call may read the state of the restore.
 pub(super) fn is_hot(key: &[u8]) -> bool {
     key.first() == Some(&keys::table::LEASE)
-        || [keys::SAFE_MODE_KEY, keys::BLOCK_POOL_KEY, keys::KEPT_TOTALS_KEY].contains(&key)
+        || [keys::SAFE_MODE_KEY, keys::BLOCK_POOL_KEY, keys::KEPT_TOTALS_KEY, keys::RESTORE_KEY]
+            .contains(&key)
 }

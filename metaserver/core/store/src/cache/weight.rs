@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use metafs_namespace::Children;
 use metafs_namespace::inode::Inode;
 use quick_cache::Weighter;
+
+use super::tables::{KeptPage, PageKey};
 
 /// Approximate memory that a table needs for each item besides its value, in bytes.
 const ITEM_OVERHEAD: u64 = 64;
@@ -18,9 +19,9 @@ impl Weighter<u64, Arc<Inode>> for Weight {
     }
 }
 
-impl Weighter<u64, Arc<Children>> for Weight {
-    fn weight(&self, _: &u64, listing: &Arc<Children>) -> u64 {
-        ITEM_OVERHEAD + listing.size() as u64
+impl Weighter<PageKey, KeptPage> for Weight {
+    fn weight(&self, (_, after, _): &PageKey, (page, _): &KeptPage) -> u64 {
+        2 * ITEM_OVERHEAD + (after.len() + page.size()) as u64
     }
 }
 
@@ -36,7 +37,7 @@ mod tests {
     #[test]
     fn weight_of_an_inode_includes_the_names_in_its_acl() {
         let mut inode = test_file(1, 0, "", "ann");
-        let weight = |inode: &Inode| Weight.weight(&1, &Arc::new(inode.clone()));
+        let weight = |inode: &Inode| Weight.weight(&1_u64, &Arc::new(inode.clone()));
         let plain = weight(&inode);
         let entry = |number| AclEntry {
             scope: AclScope::Access,

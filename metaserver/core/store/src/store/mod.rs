@@ -16,6 +16,7 @@ mod read_ahead;
 mod reads;
 #[cfg(test)]
 mod tests;
+mod warm;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -60,6 +61,7 @@ pub struct Store {
     pub(crate) misses: Misses,
     checks: Mutex<read_ahead::Checks>,
     reclaimer: Reclaimer,
+    warming: warm::Warming,
     /// See [`Store::stall`].
     stalled: OnceLock<String>,
     /// Stays locked for as long as the database is open.
@@ -144,6 +146,7 @@ impl Store {
             misses: Misses::default(),
             checks: Mutex::default(),
             reclaimer: Reclaimer::default(),
+            warming: warm::Warming::default(),
             stalled: OnceLock::new(),
             volume,
         })
@@ -336,6 +339,7 @@ impl StateMachine for Store {
 
     /// A process that exits while RocksDB's background threads run may abort.
     fn close(&self) {
+        self.warming.stop();
         let database = self.applied.read().current.database.clone();
         database.db().cancel_all_background_work(true);
         self.reclaimer.finish();

@@ -16,7 +16,11 @@ const IDS_PER_MS: u64 = 2000;
 
 /// Checks every read that the store may answer from memory. That also fills its cache.
 pub(super) fn compare(store: &Store) {
-    let plain = MemoryRows { rows: store.read(all_rows) };
+    store.read(compare_rows);
+}
+
+fn compare_rows(cached: &dyn Rows) {
+    let plain = MemoryRows { rows: all_rows(cached) };
     // The last ids are unused, or were used before a snapshot replaced the state.
     let inodes = plain.rows.keys().filter(|key| key[0] == keys::table::INODE);
     let next = plain.state().unwrap().next_inode;
@@ -25,30 +29,31 @@ pub(super) fn compare(store: &Store) {
     let run = |start, ids: Vec<u64>| start..ids.into_iter().max().map_or(start, |last| last + 8);
     let floor = GAP + next.saturating_sub(GAP) / IDS_PER_MS * IDS_PER_MS;
     for id in run(ROOT, low).chain(run(floor, high)) {
-        assert_same(store, &plain, |rows| rows.inode(id));
-        assert_same(store, &plain, |rows| Ok(rows.children(id)?.inodes.clone()));
+        assert_same(cached, &plain, |rows| rows.inode(id));
+        assert_same(cached, &plain, |rows| Ok(rows.children(id)?.inodes.clone()));
         for (after, limit) in [("", 1), ("", 9), ("0", 9)] {
-            assert_same(store, &plain, |rows| {
+            assert_same(cached, &plain, |rows| {
                 Ok(rows.page(id, after.as_bytes(), limit)?.inodes.clone())
             });
         }
-        assert_same(store, &plain, |rows| rows.block(id, 0));
+        assert_same(cached, &plain, |rows| rows.block(id, 0));
         for name in [b"0", b"1", b"2"] {
             let other = Dentry { child: id + 1, kind: Kind::File };
-            assert_same(store, &plain, |rows| rows.dentry(id, name));
-            assert_same(store, &plain, |rows| rows.child(id, name));
-            assert_same(store, &plain, |rows| rows.inode_of(id, name, other));
+            assert_same(cached, &plain, |rows| rows.dentry(id, name));
+            assert_same(cached, &plain, |rows| rows.child(id, name));
+            assert_same(cached, &plain, |rows| rows.inode_of(id, name, other));
         }
     }
     for holder in HOLDERS {
-        assert_same(store, &plain, |rows| rows.get(&keys::lease(holder)));
+        assert_same(cached, &plain, |rows| rows.get(&keys::lease(holder)));
     }
-    assert_same(store, &plain, |rows| rows.get(keys::KEPT_TOTALS_KEY));
-    assert_same(store, &plain, |rows| Ok(rows.settings()?.into_owned()));
-    assert_same(store, &plain, |rows| Ok(rows.state()?.into_owned()));
+    assert_same(cached, &plain, |rows| rows.get(keys::KEPT_TOTALS_KEY));
+    assert_same(cached, &plain, |rows| rows.get(keys::RESTORE_KEY));
+    assert_same(cached, &plain, |rows| Ok(rows.settings()?.into_owned()));
+    assert_same(cached, &plain, |rows| Ok(rows.state()?.into_owned()));
     for path in ["/", "/0", "/1/2"] {
         for (after, limit) in [(None, 1), (Some(&b"0"[..]), 9), (None, 9), (None, 2)] {
-            assert_same(store, &plain, |rows| {
+            assert_same(cached, &plain, |rows| {
                 let view = View::new(rows)?;
                 let page = view.page(&view.caller("hdfs"), path, after, limit).ok().flatten();
                 Ok(page.map(|page| {
@@ -66,14 +71,14 @@ pub(super) fn compare(store: &Store) {
 /// all may fail on an entry without an inode.
 #[track_caller]
 fn assert_same<T: Debug + PartialEq>(
-    store: &Store,
+    cached: &dyn Rows,
     plain: &MemoryRows,
     read: impl Fn(&dyn Rows) -> Result<T, RowsError>,
 ) {
     let read = |rows: &dyn Rows| read(rows).map_err(|error| error.to_string());
     let expected = read(plain);
     for _ in 0..3 {
-        assert_eq!(store.read(read), expected);
+        assert_eq!(read(cached), expected);
     }
 }
 
@@ -135,15 +140,21 @@ enum Step {
     Snapshot,
 }
 
+fn small_acl() -> AclChange {
+    let (scope, kind, name) = (AclScope::Access, AclType::User, Some("ann".to_owned()));
+    AclChange::Modify(vec![AclEntry { scope, kind, name, permission: 7 }])
+}
+
 fn ops(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Op>> {
     let client = |mutation| Op::Client(Settings::default().caller("hdfs"), mutation);
-    let on_file = (path(), 0..4).prop_map(move |(path, then)| {
+    let on_file = (path(), 0..5).prop_map(move |(path, then)| {
         let close = Mutation::RecoverLease { path: path.clone(), holder: "b".into() };
         let open = create(path.clone(), "a".into());
         let last = match then {
             0 => Mutation::ModifyAcl { path, change: large_acl() },
             1 => Mutation::Rename { src: path, dst: "/2".into(), mode: RenameMode::NoReplace },
             2 => Mutation::SetStoragePolicy { path, policy: 12 },
+            3 => Mutation::ModifyAcl { path, change: small_acl() },
             _ => Mutation::Delete { path: path[..2].into(), recursive: true },
         };
         [open, close, last].map(client).to_vec()
@@ -189,7 +200,10 @@ fn a_cached_block_follows_its_row() {
     let dir = TempDir::new().unwrap();
     let store = Store::open(Volume::open(dir.path()).unwrap(), CacheSizes::default()).unwrap();
     let run = |op| {
-        apply(&store, vec![op]).remove(0).unwrap();
+        store.read(|old| {
+            apply(&store, vec![op]).remove(0).unwrap();
+            compare_rows(old);
+        });
         compare(&store);
     };
     let client = |mutation| run(Op::Client(Settings::default().caller("hdfs"), mutation));
@@ -216,6 +230,28 @@ fn a_cached_block_follows_its_row() {
     assert_eq!(stored(), None);
 }
 
+#[test]
+fn the_cache_is_warmed_after_the_start_and_after_a_snapshot() {
+    let dir = TempDir::new().unwrap();
+    let (store, copy) = (Arc::new(open(dir.path())), dir.path().join("checkpoint"));
+    let file = Op::Client(Settings::default().caller("hdfs"), create("/0/1".into(), "a".into()));
+    apply(&store, vec![Op::SetSettings(Box::default()), file]);
+    for _ in 0..2 {
+        store.checkpoint(&copy).unwrap();
+        store.install(&copy, &store.inspect(&copy).unwrap()).unwrap();
+        store.start_warming();
+        let started = Instant::now();
+        while store.is_warming() {
+            assert!(started.elapsed() < Duration::from_secs(60));
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        let listing = store.try_read(|rows| rows.children(ROOT)).unwrap().unwrap();
+        assert_eq!(listing.inodes.len(), 1);
+    }
+    store.close();
+    assert_eq!(Arc::weak_count(&store), 0, "the thread has exited");
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
@@ -224,6 +260,7 @@ proptest! {
         bytes in prop::sample::select(vec![0, 8 << 10, 1 << 20, 1 << 20]),
         (is_import, earlier, size) in (any::<bool>(), ops(0..16), 1..9_usize),
         steps in steps(),
+        mut choices in any::<u64>(),
     ) {
         let dir = TempDir::new().unwrap();
         let sizes = CacheSizes { rows: bytes, ..CacheSizes::default() };
@@ -235,13 +272,31 @@ proptest! {
         }
         let copy = dir.path().join("checkpoint");
         for step in steps {
-            match step {
-                Step::Apply(ops) => drop(apply(&store, ops)),
-                Step::Snapshot if copy.exists() => {
-                    store.install(&copy, &store.inspect(&copy).unwrap()).unwrap();
-                }
-                Step::Snapshot => store.checkpoint(&copy).unwrap(),
+            choices = choices.rotate_right(3);
+            let choice = choices % 8;
+            if choice < 2 {
+                store.applied.write().cache.clear();
             }
+            // A reader that started before the step uses and fills the cache after it.
+            store.with_version(OnMiss::Load, |old| {
+                match step {
+                    Step::Apply(ops) => drop(apply(&store, ops)),
+                    Step::Snapshot if copy.exists() => {
+                        store.install(&copy, &store.inspect(&copy).unwrap()).unwrap();
+                    }
+                    Step::Snapshot => store.checkpoint(&copy).unwrap(),
+                }
+                match choice {
+                    0 => {
+                        let mut after = Vec::new();
+                        while let Some(last) = old.preload(&after, 1, &|| true).unwrap() {
+                            after = last;
+                        }
+                    }
+                    1..4 => compare_rows(old),
+                    _ => {}
+                }
+            });
             compare(&store);
         }
     }
