@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use metafs_admin_api::{Format, Role};
 
+use super::datanodes::reports::is_new_and_uninformed;
 use super::decision::{Decision, Reason};
 use super::known_leader::ALWAYS_KNOWN;
 use super::membership::successor;
@@ -112,7 +113,10 @@ fn transfer(leader: Leader<'_>) -> Decision {
         .chain(view.voter_group())
         .filter(|member| member.role() == Some(Role::Standby))
         .filter_map(|member| Some((member, successor(leader, &[member.node_id()?].into())?)))
-        .min_by_key(|(member, _)| member.ordinal >= ALWAYS_KNOWN)
+        // A rollback does not wait for block reports.
+        .min_by_key(|(member, _)| {
+            (member.ordinal >= ALWAYS_KNOWN, is_new_and_uninformed(view, member))
+        })
         .map(|(_, next)| next);
     let Some((to, next)) = next_standby.or_else(|| successor(leader, &leader.voter_ids())) else {
         let message = format!("Waiting until a server has caught up with the leader {name}.");

@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use metafs_admin_api::missing_reports::{ExpectedReports, is_alive, is_older_release};
 
 use crate::decide::{Decision, Step};
+use crate::names::Group;
 use crate::view::datanodes::{DataNodesView, REPORT_TIMEOUT_SECONDS};
 use crate::view::{MemberView, View};
 
@@ -15,7 +16,7 @@ pub fn why_held(view: &View, datanodes: &DataNodesView, decision: &Decision) -> 
         Step::SetVoters { leaving, .. } if leaving.is_empty() => {
             return why_uninformed(view, datanodes, has_just_started);
         }
-        _ if !decision.interrupts_healthy_server(view) => return None,
+        _ if !decision.interrupts_healthy_server(view) || is_reverted(view) => return None,
         Step::Restart { pod, .. } => view.member(pod)?,
         _ => view.leader()?.member,
     };
@@ -33,10 +34,27 @@ fn has_just_started(member: &MemberView) -> bool {
     member.server.as_ref().is_some_and(|server| server.uptime_seconds < REPORT_TIMEOUT_SECONDS)
 }
 
+/// Whether a rollout was reverted before it had reached all servers of a StatefulSet.
+///
+/// Those that it had not reached have the present template again, and have run for the longest.
+/// They still have their reports.
+fn is_reverted(view: &View) -> bool {
+    [Group::Voters, Group::ReadReplicas].into_iter().any(|group| {
+        let longest_uptime = |outdated: bool| {
+            view.members
+                .iter()
+                .filter(|member| member.group == group)
+                .filter(|member| member.pod.as_ref().is_some_and(|pod| pod.outdated == outdated))
+                .filter_map(|member| member.server.as_ref().map(|server| server.uptime_seconds))
+                .max()
+        };
+        longest_uptime(false).zip(longest_uptime(true)).is_some_and(|(present, old)| present > old)
+    })
+}
+
 /// Whether the rollout has restarted `member`, and not to an older release.
 ///
-/// When a rollout is reverted, the servers that it had not reached have the present template again.
-/// But they have run for longer than `interrupted`.
+/// A server that has run for longer than `interrupted` is taken to be outside the rollout.
 fn is_awaited(view: &View, member: &MemberView, interrupted: &MemberView) -> bool {
     let (Some(server), Some(next)) = (&member.server, &interrupted.server) else { return false };
     member.pod.as_ref().is_some_and(|pod| !pod.outdated)

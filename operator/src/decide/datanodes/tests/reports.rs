@@ -61,7 +61,7 @@ fn a_rollout_waits_while_the_leader_does_not_list_its_datanodes() {
 }
 
 #[test]
-fn an_older_template_an_older_release_and_a_reverted_rollout_are_not_awaited() {
+fn an_older_template_an_older_release_and_a_longer_uptime_are_not_awaited() {
     let changes: [fn(&mut View); 3] = [
         |view| view.members[2].pod.as_mut().unwrap().outdated = true,
         |view| view.members[2].server.as_mut().unwrap().version = "0.0.9".into(),
@@ -72,6 +72,37 @@ fn an_older_template_an_older_release_and_a_reverted_rollout_are_not_awaited() {
         change(&mut view);
         assert!(restarts_a_server(&view), "change {number}");
     }
+}
+
+/// Sets for each server whether its pod is outdated, and its uptime in seconds.
+fn with_servers(servers: [(bool, u64); 3]) -> View {
+    let mut view = waiting();
+    for (member, (outdated, uptime_seconds)) in view.members.iter_mut().zip(servers) {
+        member.pod.as_mut().unwrap().outdated = outdated;
+        member.server.as_mut().unwrap().uptime_seconds = uptime_seconds;
+    }
+    view
+}
+
+#[test]
+fn a_revert_in_mid_rollout_does_not_wait_for_the_server_that_lacks_reports() {
+    // Before and after demo-2 has returned to the former template.
+    for lacking in [(true, 3_600), (false, 60)] {
+        let view = with_servers([(false, 9_000), (true, 1_800), lacking]);
+        assert!(restarts_a_server(&view), "{lacking:?}");
+    }
+}
+
+#[test]
+fn in_a_revert_the_leader_hands_over_to_a_server_with_the_reports() {
+    let mut view = with_servers([(true, 1_800), (false, 60), (false, 9_000)]);
+    set_reported(&mut view, true);
+    datanodes(&mut view).servers.get_mut("demo-1").unwrap().datanodes[0].reported = false;
+    let step = decide(&view).step;
+    assert!(
+        matches!(&step, Some(Step::TransferLeader { name, .. }) if name == "demo-2"),
+        "{step:?}"
+    );
 }
 
 #[test]
