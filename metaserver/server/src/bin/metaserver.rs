@@ -40,7 +40,7 @@ struct Cli {
     #[arg(long, env = "METAFS_THREADS")]
     threads: Option<NonZeroUsize>,
     /// Memory by which the server sizes its caches and RocksDB, such as 512Mi or 8Gi. The default
-    /// is the limit of its control group, or else an eighth of the machine's memory.
+    /// is the limit of its control group, or else a quarter of the machine's memory.
     #[arg(long, env = "METAFS_MEMORY", value_parser = parse_memory)]
     memory: Option<u64>,
     #[command(subcommand)]

@@ -42,8 +42,8 @@ const MIN_CONNECTIONS: u64 = 32;
 /// An eighth of the memory is for large requests and responses, and another for connections.
 const MEMORY_PARTS: u64 = 8;
 
-/// Without a setting or a limit, the budget is an eighth of the machine, which others use too.
-const MACHINE_PARTS: u64 = 8;
+/// Without a setting or a limit, the budget is a quarter of the machine, which others use too.
+const MACHINE_PARTS: u64 = 4;
 
 /// The budget that gives the default sizes. Only a setting or a limit makes it smaller.
 const DEFAULT_BUDGET: u64 = 512 << 20;
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn the_budget_is_the_setting_or_the_limit_or_an_eighth_of_the_machine() {
+    fn the_budget_is_the_setting_or_the_limit_or_a_quarter_of_the_machine() {
         let of = |memory, is_limited, setting| {
             with(memory, is_limited).with_memory_setting(setting).budget
         };
@@ -263,8 +263,10 @@ mod tests {
         assert_eq!(of(4 * GIB, true, Some(GIB)), GIB);
         assert_eq!(of(4 * GIB, true, Some(8 * GIB)), 4 * GIB);
         assert_eq!(of(4 * GIB, true, None), 4 * GIB);
-        assert_eq!(of(24 * GIB, false, None), 3 * GIB);
-        assert_eq!(of(2 * GIB, false, None), GIB / 2);
+        assert_eq!(of(24 * GIB, false, None), 6 * GIB);
+        assert_eq!(of(GIB, false, None), GIB / 2);
+        let CacheSizes { blocks, rows, .. } = with(32 * GIB, false).for_caches();
+        assert_eq!(blocks as u64 + rows, 2 * GIB);
     }
 
     #[test]
