@@ -2,9 +2,8 @@
 //!
 //! A file in the kernel's page cache counts as disk, because nothing tells the two apart in advance.
 
-use std::cell::Cell;
 use std::ops::Bound;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -19,6 +18,20 @@ use crate::rows::{scan, scan_options, storage_error};
 /// The number of consecutive deleted or replaced rows at which a scan may give up.
 const MAX_SKIPPED: u64 = 256;
 
+/// A read from the kernel's page cache rarely takes so long.
+const SLOW_READ: Duration = Duration::from_micros(200);
+
+/// After so many slow reads, a reader expects more of them.
+const SLOW_READS: u64 = 3;
+
+/// Runs `wait`. An async worker first gives its other tasks to another thread.
+pub(crate) fn off_worker<T>(wait: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(wait),
+        _ => wait(),
+    }
+}
+
 /// The reads that RocksDB's memory could not answer.
 #[derive(Default)]
 pub(crate) struct Misses {
@@ -27,8 +40,7 @@ pub(crate) struct Misses {
 }
 
 impl Misses {
-    /// Runs `read`, and returns its time too. An async worker first gives its other tasks to
-    /// another thread.
+    /// Runs `read`, and returns its time too. See [`off_worker`].
     pub fn wait<T>(&self, read: impl FnOnce() -> T) -> (T, Duration) {
         let timed = || {
             self.count.fetch_add(1, Ordering::Relaxed);
@@ -37,10 +49,7 @@ impl Misses {
             self.nanos.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
             (result, time)
         };
-        match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
-            Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(timed),
-            _ => timed(),
-        }
+        off_worker(timed)
     }
 
     pub fn count(&self) -> u64 {
@@ -69,8 +78,9 @@ pub(crate) struct StoredRows<'a> {
     damage: &'a Damage,
     misses: &'a Misses,
     on_miss: OnMiss,
-    has_failed: Cell<bool>,
-    waited: Cell<Duration>,
+    has_failed: AtomicBool,
+    waited_nanos: AtomicU64,
+    slow_reads: AtomicU64,
 }
 
 /// Whether a read of the memory has ended because it needs a file.
@@ -84,18 +94,23 @@ fn has_skipped_too_many(error: &rocksdb::Error) -> bool {
 
 impl<'a> StoredRows<'a> {
     pub fn new(db: &'a DB, damage: &'a Damage, misses: &'a Misses, on_miss: OnMiss) -> Self {
-        let (has_failed, waited) = Default::default();
-        Self { db, snapshot: None, damage, misses, on_miss, has_failed, waited }
+        let (has_failed, waited_nanos, slow_reads) = Default::default();
+        Self { db, snapshot: None, damage, misses, on_miss, has_failed, waited_nanos, slow_reads }
     }
 
     /// Whether a read has failed because of [`OnMiss::Fail`]. Then no result counts.
     pub fn needs_disk(&self) -> bool {
-        self.has_failed.get()
+        self.has_failed.load(Ordering::Relaxed)
     }
 
     /// How long this reader has waited for the disk.
     pub fn waited(&self) -> Duration {
-        self.waited.get()
+        Duration::from_nanos(self.waited_nanos.load(Ordering::Relaxed))
+    }
+
+    /// Whether the disk has proved slow for this reader.
+    pub fn is_slow(&self) -> bool {
+        self.slow_reads.load(Ordering::Relaxed) >= SLOW_READS
     }
 
     fn options(&self, mut options: ReadOptions, tier: ReadTier) -> ReadOptions {
@@ -114,11 +129,12 @@ impl<'a> StoredRows<'a> {
         let mut result = read(ReadTier::BlockCache);
         if result.as_ref().is_err_and(is_miss) {
             if self.on_miss == OnMiss::Fail {
-                self.has_failed.set(true);
+                self.has_failed.store(true, Ordering::Relaxed);
             } else {
                 let time;
                 (result, time) = self.misses.wait(|| read(ReadTier::All));
-                self.waited.set(self.waited.get() + time);
+                self.waited_nanos.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
+                self.slow_reads.fetch_add(u64::from(time >= SLOW_READ), Ordering::Relaxed);
             }
         }
         result.inspect_err(|e| self.damage.check_read(self.db, e)).map_err(storage_error)

@@ -32,6 +32,7 @@ mod place;
 pub mod reply;
 mod reply_packs;
 mod rows;
+mod spread;
 mod store;
 mod verify;
 

@@ -8,18 +8,20 @@ use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use metafs_namespace::inode::Dentry;
+use metafs_namespace::inode::{Dentry, Inode};
 use metafs_namespace::state::State;
 use metafs_namespace::{Rows, RowsError, Settings, keys, read_dentry};
 use parking_lot::RwLock;
 use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
 
+use crate::cache::Source;
 use crate::change_log;
 use crate::damage::Damage;
 use crate::disk::StoredRows;
 use crate::name_filter::NameFilter;
 use crate::pending::{Pending, Visitor};
 use crate::reply_packs::{ReplyPacks, find_reply};
+use crate::spread;
 
 /// What readers need besides the database, as of one batch. A clone stays at that batch.
 #[derive(Clone)]
@@ -79,6 +81,16 @@ impl Rows for CurrentRows<'_> {
 
     fn state(&self) -> Result<Cow<'_, State>, RowsError> {
         Ok(Cow::Borrowed(&self.version.counters))
+    }
+}
+
+impl Source for CurrentRows<'_> {
+    fn is_slow(&self) -> bool {
+        self.stored.is_slow()
+    }
+
+    fn some_inodes(&self, ids: &[u64]) -> Vec<Arc<Inode>> {
+        spread::read(ids, |id| self.inode(id).ok().flatten())
     }
 }
 

@@ -27,5 +27,5 @@ mod tests;
 mod versioned;
 mod weight;
 
-pub(crate) use read::{Access, Cached};
+pub(crate) use read::{Access, Cached, Source};
 pub(crate) use tables::Cache;

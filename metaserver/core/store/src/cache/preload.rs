@@ -11,14 +11,14 @@ use metafs_namespace::inode::{Dentry, Inode, ROOT};
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::{Rows, RowsError};
 
-use super::read::{Access, Cached};
+use super::read::{Access, Cached, Source};
 use super::versioned::Versioned;
 use crate::place::Place;
 
 /// After so many unwanted rows, a seek is faster than reading on.
 const MAX_SKIPPED: usize = 256;
 
-impl<A: Access, R: Rows> Cached<A, R> {
+impl<A: Access, R: Source> Cached<A, R> {
     /// Loads between `count` and twice as many entries after the key `after`, which is empty at
     /// first. Returns the last key; `None`: all are loaded, the cache is full, or `goes_on` is false.
     ///

@@ -11,7 +11,7 @@ use metafs_namespace::state::State;
 use metafs_namespace::{Children, Rows, RowsError, Settings, keys, read_child, read_entries};
 
 use super::tables::{Cache, is_hot};
-use super::versioned::{Child, Versioned};
+use super::versioned::{Child, Named, Versioned};
 use crate::place::Place;
 
 /// Lends the cache. No batch is published meanwhile, so `f` must not read rows or call `with`.
@@ -25,6 +25,15 @@ impl Access for &Cache {
     }
 }
 
+/// The rows behind a cache.
+pub(crate) trait Source: Rows {
+    /// Whether reads have waited so long that [`Self::some_inodes`] is worthwhile.
+    fn is_slow(&self) -> bool;
+
+    /// Reads the inodes with these sorted ids in parallel. It may leave any out.
+    fn some_inodes(&self, ids: &[u64]) -> Vec<Arc<Inode>>;
+}
+
 /// Rows with a cache to which all their changes were published, and perhaps later ones.
 pub(crate) struct Cached<A, R> {
     pub cache: A,
@@ -34,7 +43,7 @@ pub(crate) struct Cached<A, R> {
     pub rows: R,
 }
 
-impl<A: Access, R: Rows> Cached<A, R> {
+impl<A: Access, R: Source> Cached<A, R> {
     pub(super) fn find<T>(&self, f: impl FnOnce(Versioned<'_>) -> Option<T>) -> Option<T> {
         self.cache.with(|cache| f(Versioned { cache, version: self.version }))
     }
@@ -43,6 +52,34 @@ impl<A: Access, R: Rows> Cached<A, R> {
         if self.fills {
             self.cache.with(|cache| f(Versioned { cache, version: self.version }));
         }
+    }
+
+    fn keep_child(&self, inode: &Arc<Inode>) {
+        self.fill(|cache| {
+            if !cache.add_to_entry(inode) {
+                cache.add_inode(inode);
+            }
+        });
+    }
+
+    /// If the rows are slow, brings the inodes of committed `entries` into the cache together.
+    /// Returns whether it has tried. The caller still reads each inode, and so meets any error.
+    fn prefetch(&self, directory: u64, entries: &[Named]) -> bool {
+        if !(self.fills && self.rows.is_slow()) {
+            return false;
+        }
+        let mut ids = Vec::new();
+        for (name, entry) in entries {
+            if self.find(|c| c.inode_of(directory, name, *entry)).is_none() {
+                self.fill(|c| c.add_entry(Place::new(directory, name), Some(*entry)));
+                ids.push(entry.child);
+            }
+        }
+        ids.sort_unstable();
+        for inode in self.rows.some_inodes(&ids) {
+            self.keep_child(&inode);
+        }
+        true
     }
 
     /// Reads the inode of a committed entry.
@@ -62,9 +99,11 @@ impl<A: Access, R: Rows> Cached<A, R> {
         let Some((mut inodes, others)) = self.find(|c| c.children(directory)) else {
             return Ok(None);
         };
-        for (name, entry) in others {
-            match self.inode_of(directory, &name, entry)? {
-                Some(inode) if inode.is_at(directory, &name) => inodes.push(inode),
+        let mut is_fetched = false;
+        for (at, (name, entry)) in others.iter().enumerate() {
+            is_fetched = is_fetched || self.prefetch(directory, &others[at..]);
+            match self.inode_of(directory, name, *entry)? {
+                Some(inode) if inode.is_at(directory, name) => inodes.push(inode),
                 // In a bulk load, an inode may not match its entry yet.
                 _ => return Ok(None),
             }
@@ -81,10 +120,12 @@ impl<A: Access, R: Rows> Cached<A, R> {
     ) -> Result<Vec<Arc<Inode>>, RowsError> {
         let entries = read_entries(&self.rows, directory, after, limit)?;
         let mut inodes = Vec::with_capacity(entries.len());
-        for (name, entry) in &entries {
+        let mut is_fetched = false;
+        for (at, (name, entry)) in entries.iter().enumerate() {
             if let Some(inode) = self.find(|c| c.child(Place::new(directory, name))?.inode()) {
                 inodes.push(inode);
             } else {
+                is_fetched = is_fetched || self.prefetch(directory, &entries[at..]);
                 self.fill(|c| c.add_entry(Place::new(directory, name), Some(*entry)));
                 inodes.extend(self.follow(directory, name, *entry)?);
             }
@@ -96,7 +137,7 @@ impl<A: Access, R: Rows> Cached<A, R> {
     }
 }
 
-impl<A: Access, R: Rows> Rows for Cached<A, R> {
+impl<A: Access, R: Source> Rows for Cached<A, R> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
         if !is_hot(key) {
             return self.rows.get(key);
@@ -153,11 +194,7 @@ impl<A: Access, R: Rows> Rows for Cached<A, R> {
             return Ok(Some(inode));
         }
         let Some(inode) = self.rows.inode(entry.child)? else { return Ok(None) };
-        self.fill(|cache| {
-            if !cache.add_to_entry(&inode) {
-                cache.add_inode(&inode);
-            }
-        });
+        self.keep_child(&inode);
         Ok(Some(inode))
     }
 

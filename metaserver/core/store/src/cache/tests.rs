@@ -11,12 +11,13 @@ use metafs_namespace::{Changes, MemoryRows, RowChange, Rows, RowsError, keys};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::testing::test_file;
-use super::{Cache, Cached};
+use super::{Cache, Cached, Source};
 
 const DIRECTORIES: u64 = 100;
 const WIDTH: u64 = 20;
 
-struct Counted<'a>(&'a MemoryRows, Cell<usize>);
+/// Rows, the number of their serial reads, and the number from which they are slow.
+struct Counted<'a>(&'a MemoryRows, Cell<usize>, usize);
 
 impl Rows for Counted<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
@@ -35,10 +36,26 @@ impl Rows for Counted<'_> {
     }
 }
 
+impl Source for Counted<'_> {
+    fn is_slow(&self) -> bool {
+        self.1.get() >= self.2
+    }
+
+    /// Leaves the first one out.
+    fn some_inodes(&self, ids: &[u64]) -> Vec<Arc<Inode>> {
+        ids.iter().skip(1).filter_map(|id| self.0.inode(*id).unwrap()).collect()
+    }
+}
+
 type Reader<'a> = Cached<&'a Cache, Counted<'a>>;
 
 fn reader<'a>(cache: &'a Cache, rows: &'a MemoryRows) -> Reader<'a> {
-    Cached { cache, version: cache.version(), fills: true, rows: Counted(rows, Cell::new(0)) }
+    Cached {
+        cache,
+        version: cache.version(),
+        fills: true,
+        rows: Counted(rows, Cell::new(0), usize::MAX),
+    }
 }
 
 fn directory(number: u64) -> Inode {
@@ -119,6 +136,15 @@ fn written_read_or_preloaded_files_need_no_rows_and_little_memory() {
         let bytes = cache.packed_bytes() as u64 / (DIRECTORIES * WIDTH);
         assert!(bytes <= 110, "{bytes} bytes for a file, its block and its share of a directory");
     }
+}
+
+#[test]
+fn a_listing_whose_reads_prove_slow_fetches_its_other_inodes_together() {
+    let ((rows, _), cache) = (warehouse(), Cache::new(1 << 20));
+    let cached = Cached { rows: Counted(&rows, Cell::new(0), 3), ..reader(&cache, &rows) };
+    let id = directory(0).id;
+    assert_eq!(cached.children(id).unwrap().inodes, rows.children(id).unwrap().inodes);
+    assert_eq!(cached.rows.1.get(), 3 + 1);
 }
 
 #[test]

@@ -1,0 +1,71 @@
+//! Spreads reads over a few threads, so that their waits for the disk overlap.
+
+use std::thread;
+
+use tokio::sync::Semaphore;
+
+use crate::disk::off_worker;
+
+/// Limit of the threads that one caller starts.
+const MAX_THREADS: usize = 7;
+
+/// Fewer reads are not worth a thread.
+const READS_PER_THREAD: usize = 4;
+
+/// The threads that all callers together may still start.
+static SPARE: Semaphore = Semaphore::const_new(32);
+
+/// Returns what `read` finds for the `ids`. It may leave any out; all, if no thread is spare.
+///
+/// Each thread takes neighbouring ids, whose rows often share a block. It stops at the first `None`.
+pub(crate) fn read<T: Send>(ids: &[u64], read: impl Fn(u64) -> Option<T> + Sync) -> Vec<T> {
+    read_within(&SPARE, ids, read)
+}
+
+fn read_within<T: Send>(
+    spare: &Semaphore,
+    ids: &[u64],
+    read: impl Fn(u64) -> Option<T> + Sync,
+) -> Vec<T> {
+    let wanted = (ids.len() / READS_PER_THREAD).saturating_sub(1).min(MAX_THREADS);
+    let permits: Vec<_> = (0..wanted).map_while(|_| spare.try_acquire().ok()).collect();
+    if permits.is_empty() {
+        return Vec::new();
+    }
+    let length = ids.len().div_ceil(permits.len() + 1);
+    let (own, others) = ids.split_at(length);
+    let read_part = &|part: &[u64]| part.iter().copied().map_while(&read).collect::<Vec<T>>();
+    off_worker(|| {
+        thread::scope(|scope| {
+            let mut threads = Vec::new();
+            for part in others.chunks(length) {
+                let builder = thread::Builder::new().name("read-listing".into());
+                threads.extend(builder.spawn_scoped(scope, move || read_part(part)).ok());
+            }
+            let mut found = read_part(own);
+            for thread in threads {
+                found.extend(thread.join().unwrap_or_default());
+            }
+            found
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_id_is_read_once_and_only_spare_threads_start() {
+        let ids: Vec<u64> = (0..100).collect();
+        assert!(read_within(&Semaphore::new(0), &ids, Some).is_empty());
+        for (count, started) in [(2, 2), (32, MAX_THREADS)] {
+            let spare = Semaphore::new(count);
+            let found = read_within(&spare, &ids, |id| Some((id, thread::current().id())));
+            let (found, mut threads): (Vec<_>, Vec<_>) = found.into_iter().unzip();
+            threads.dedup();
+            assert_eq!(found, ids);
+            assert_eq!((threads.len(), spare.available_permits()), (1 + started, count));
+        }
+    }
+}
