@@ -10,7 +10,11 @@ use metafs_namespace::storage_type::StorageType;
 use crate::fleet::Index;
 
 /// After so many heartbeats of its DataNode, a write that has not begun counts as given up.
-const HEARTBEATS_TO_BEGIN: u8 = 10;
+/// By default they take the ten minutes of Hadoop's `BLOCKS_SCHEDULED_ROLL_INTERVAL`.
+const HEARTBEATS_TO_BEGIN: u8 = 200;
+
+/// A DataNode does not report the start of a copy. After so many heartbeats, they should show it.
+const HEARTBEATS_TO_SHOW_COPY: u8 = 10;
 
 /// A DataNode subtracts a replica that it is receiving from its free space. Its next heartbeat may
 /// have been on its way already.
@@ -51,6 +55,10 @@ impl Reservations {
         u64::try_from(bytes).unwrap_or(u64::MAX)
     }
 
+    pub fn contains(&self, block: u64, datanode: Index) -> bool {
+        self.datanodes.get(datanode).is_some_and(|own| own.rooms.contains_key(&block))
+    }
+
     /// Replaces any other reservation of the block on this DataNode.
     pub fn reserve(&mut self, block: u64, datanode: Index, room: Room) {
         self.release(block, datanode);
@@ -59,7 +67,11 @@ impl Reservations {
         }
         let own = &mut self.datanodes[datanode];
         own.bytes[room.storage_type as usize] += u128::from(room.bytes);
-        own.rooms.insert(block, (room, HEARTBEATS_TO_BEGIN));
+        let heartbeats = match room.purpose {
+            Purpose::Write => HEARTBEATS_TO_BEGIN,
+            Purpose::Copy => HEARTBEATS_TO_SHOW_COPY,
+        };
+        own.rooms.insert(block, (room, heartbeats));
         self.by_block.insert((block, datanode));
     }
 

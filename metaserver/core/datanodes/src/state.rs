@@ -453,6 +453,14 @@ impl State {
         let uuid = self.numbers.storage(report.storage).map(|id| &id.datanode);
         if let Some(datanode) = uuid.and_then(|uuid| self.datanodes.get_mut(uuid)) {
             datanode.highest = datanode.highest.max(rules::highest(replicas));
+            for replica in replicas {
+                match replica.state {
+                    ReplicaState::Finalized => {
+                        self.reservations.release(replica.block, datanode.index)
+                    }
+                    _ => self.reservations.begin(replica.block, datanode.index),
+                }
+            }
         }
         for replica in replicas.iter().filter(|replica| !changed.contains(&replica.block)) {
             // A DataNode keeps reporting a damaged replica as finalized.

@@ -10,8 +10,9 @@ use metafs_client_config::{
     Authentication, ClientConfig, Kerberos, Server, only_certificates, usable_datanodes,
 };
 use metafs_config::{Config, KerberosConfig};
-use metafs_datanodes::{AdminState, Datanodes, StorageKind};
+use metafs_datanodes::Datanodes;
 use metafs_frontend::Backend;
+use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::{ErrorKind, FsError, Settings};
 use metafs_tls::host_of;
 
@@ -75,14 +76,11 @@ async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> {
 }
 
 fn count(datanodes: &Datanodes) -> u32 {
-    let mut all = datanodes.datanodes(Instant::now());
-    all.retain(|own| own.is_live && own.admin_state == AdminState::InService);
-    let with = |kind| {
-        all.iter().map(|own| u32::from(own.storages.iter().any(|one| one.kind == kind))).sum()
-    };
+    let now = Instant::now();
+    let narrow = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
     usable_datanodes(
-        all.len().try_into().unwrap_or(u32::MAX),
-        [StorageKind::Disk, StorageKind::Archive].map(with),
+        narrow(datanodes.counts(now).in_service),
+        [StorageType::Disk, StorageType::Archive].map(|own| narrow(datanodes.count_with(own, now))),
     )
 }
 

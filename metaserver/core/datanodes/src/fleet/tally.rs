@@ -26,7 +26,7 @@ pub struct DatanodeCounts {
     pub with_storages: usize,
     /// Disks of live DataNodes that are beyond a limit, so that their replicas are not recorded.
     pub ignored_disks: usize,
-    pub(crate) in_service: usize,
+    pub in_service: usize,
     /// Those in service that are not stale.
     pub(crate) answering: usize,
     /// The transfers of the answering ones.

@@ -15,11 +15,12 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::settings::DatanodeSettings;
+use metafs_namespace::storage_type::StorageType;
 use rand::seq::SliceRandom;
 use tokio::sync::Notify;
 
 use crate::datanode::STALE_AFTER;
-use crate::locality::Position;
+use crate::locality::{Area, Position};
 use crate::lock::SlicedLock;
 use crate::lookup::REPORT_TIME;
 use crate::report::ReportError;
@@ -343,6 +344,18 @@ impl Datanodes {
 
     pub fn counts(&self, now: Instant) -> DatanodeCounts {
         self.state.read().counts(now)
+    }
+
+    /// Counts the DataNodes in service that have a working storage of a type.
+    pub fn count_with(&self, storage_type: StorageType, now: Instant) -> usize {
+        self.state.read().datanodes.tally(now).list(Area::EVERYWHERE, storage_type).len()
+    }
+
+    /// Returns the live DataNodes with this host name or IP address.
+    pub fn on_host(&self, name: &str, now: Instant) -> Vec<Registration> {
+        let state = self.state.read();
+        let live = state.datanodes.named(name).filter(|datanode| datanode.is_live(now));
+        live.map(|datanode| datanode.registration.clone()).collect()
     }
 
     /// Whether a DataNode could not register lately, because there are too many.

@@ -168,6 +168,32 @@ fn disks_beyond_the_limit_are_counted_until_they_are_gone() {
 }
 
 #[test]
+fn no_block_is_missing_on_10_000_datanodes_of_24_disks() {
+    let (datanodes, now) = (Datanodes::default(), Instant::now());
+    let disks = Vec::from_iter((10..34).map(|id| disk(&id.to_string())));
+    // Each DataNode has one block, and the disks take turns.
+    let places = || (1..=10_000_u64).zip(disks.iter().map(|own| own.storage.as_str()).cycle());
+    for (id, storage) in places() {
+        let uuid = id.to_string();
+        datanodes.register(registration(&uuid), now).unwrap();
+        let heartbeat = Heartbeat { storages: disks.clone(), ..Heartbeat::default() };
+        datanodes.heartbeat(&uuid, heartbeat, now).unwrap();
+        full_report(&datanodes, &uuid, storage, [replica(id)]).unwrap();
+    }
+    for (id, storage) in places() {
+        let found = datanodes.locations(&block(&replica(id)), now);
+        let expected = Target { datanode: id.to_string(), storage: storage.into() };
+        assert_eq!(Vec::from_iter(found.iter().map(Location::target)), [expected]);
+    }
+    assert_eq!(datanodes.counts(now).ignored_disks, 0);
+    assert_eq!(datanodes.capacity(now).capacity, 240_000 * disks[0].capacity);
+    let types = [StorageType::Disk, StorageType::Archive];
+    assert_eq!(types.map(|own| datanodes.count_with(own, now)), [10_000, 0]);
+    assert_eq!(datanodes.on_host("host-7", now), [registration("7")]);
+    assert!(datanodes.on_host("host-7", now + DEAD_AFTER).is_empty());
+}
+
+#[test]
 fn running_totals_equal_a_scan_at_any_time() {
     let (datanodes, mut now) = (Datanodes::default(), Instant::now());
     let mut rng = rand::rngs::StdRng::seed_from_u64(1);
@@ -519,8 +545,19 @@ fn each_block_has_its_own_room_until_it_is_reported_or_given_up() {
 }
 
 #[test]
+fn a_full_report_releases_the_room_of_its_replicas() {
+    let now = Instant::now();
+    let datanodes = registered(&["a"], now);
+    // Block 3 is the newest, so only block 2 is offered to the shared lock first.
+    full_report(&datanodes, "a", "a", [1].map(replica)).unwrap();
+    (2..=4).for_each(|id| reserve(&datanodes, id, 300));
+    full_report(&datanodes, "a", "a", [1, 2, 3].map(replica)).unwrap();
+    assert_eq!([600, 601].map(|size| has_room(&datanodes, size, now)), [true, false]);
+}
+
+#[test]
 fn heartbeats_end_a_reservation_that_they_show_or_whose_write_does_not_begin() {
-    for (begins, heartbeats) in [(true, 2), (false, 10)] {
+    for (begins, heartbeats) in [(true, 2), (false, 200)] {
         let now = Instant::now();
         let datanodes = registered(&["a"], now);
         reserve(&datanodes, 1, 600);

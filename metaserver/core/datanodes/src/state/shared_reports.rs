@@ -29,6 +29,7 @@ impl State {
             let id = replica.block;
             !changed.contains(&id)
                 && !self.unconfirmed.contains(id)
+                && !self.reservations.contains(id, datanode.index)
                 && leadership.is_none_or(|own| {
                     own.defers_through.is_some_and(|last| id <= last)
                         && !rules::is_jumped_over(&own.jumps, id, replica.generation_stamp)

@@ -1,4 +1,6 @@
-//! The room of blocks whose writers do not finish them.
+//! The room of blocks whose writes or copies do not finish.
+
+use std::time::Duration;
 
 use metafs_datanodes::placement;
 
@@ -22,4 +24,27 @@ fn a_deletion_and_a_lease_recovery_release_the_room_of_a_block() {
         cluster.run(2);
         assert_eq!(cluster.known().choose(&request, cluster.now).len(), 1);
     }
+}
+
+#[test]
+fn a_failed_copy_releases_the_room_on_its_target() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], false);
+    cluster.run(5);
+    let request = placement::Request {
+        replicas: 1,
+        block_size: cluster.datanodes[1].remaining,
+        excluded: vec![cluster.datanodes[0].uuid.clone()],
+        ..Default::default()
+    };
+    let is_reserved = |cluster: &Cluster| cluster.known().choose(&request, cluster.now).is_empty();
+    cluster.datanodes[0].kill();
+    cluster.set_replication(id, 2);
+    cluster.run(3);
+    assert!(is_reserved(&cluster));
+    // The source becomes stale. The target sends too few heartbeats to end the reservation.
+    cluster.now += Duration::from_secs(30);
+    cluster.run(2);
+    assert!(!is_reserved(&cluster));
+    assert_eq!(cluster.holders(id), [0]);
 }

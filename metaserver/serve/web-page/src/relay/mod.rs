@@ -243,8 +243,8 @@ impl Relay {
     }
 
     fn datanode(&self, authority: &str) -> Option<String> {
-        let known = self.host.datanodes().datanodes(Instant::now());
-        let mut live = known.iter().filter(|datanode| datanode.is_live);
-        live.find_map(|datanode| rules::address_of(&datanode.registration, authority))
+        let host = authority.rsplit_once(':')?.0.trim_matches(['[', ']']);
+        let live = self.host.datanodes().on_host(host, Instant::now());
+        live.iter().find_map(|datanode| rules::address_of(datanode, authority))
     }
 }
