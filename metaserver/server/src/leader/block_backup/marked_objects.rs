@@ -1,9 +1,9 @@
-//! Recognizes the objects that marks name, with four bytes for each block. Pure.
+//! Recognizes the objects that marks name, with nine bytes for each block. Pure.
 //!
 //! A store lists objects in another order than the namespace has blocks. With these hashes from one
 //! scan, only the objects that are not recognized need a lookup.
 //!
-//! Another object of the same block passes for the marked one once in 16 million times, and each
+//! Another object of the same block passes for the marked one once in 2^64 times, and each
 //! scan has another key. So a match may keep an object, but must never delete one.
 
 use std::collections::BTreeMap;
@@ -15,8 +15,8 @@ use metafs_namespace::blocks::FileBlock;
 #[derive(Default)]
 pub(super) struct MarkedObjects {
     key: RandomState,
-    /// By block id without its last byte: 24 bits of a hash, and that byte.
-    groups: BTreeMap<u64, Vec<u32>>,
+    /// By block id without its last byte: that byte, and a hash.
+    groups: BTreeMap<u64, Vec<(u8, [u8; 8])>>,
 }
 
 impl MarkedObjects {
@@ -41,9 +41,9 @@ impl MarkedObjects {
         group.is_some_and(|group| group.contains(&self.entry(era, piece)))
     }
 
-    fn entry(&self, era: u32, piece: &Piece) -> u32 {
+    fn entry(&self, era: u32, piece: &Piece) -> (u8, [u8; 8]) {
         let hash = self.key.hash_one((era, piece.block, piece.line, piece.start, piece.end));
-        ((hash << 8) | (piece.block & 0xff)) as u32
+        (piece.block as u8, hash.to_ne_bytes())
     }
 }
 
@@ -53,6 +53,14 @@ mod tests {
     use metafs_namespace::blocks::Block;
 
     use super::*;
+
+    #[test]
+    fn many_objects_of_one_block_have_different_hashes() {
+        let objects = MarkedObjects::default();
+        let whole = Piece::whole(Block { id: 1, generation_stamp: 1001, length: 10 });
+        let entries = (0..20_000).map(|line| objects.entry(0, &Piece { line, ..whole }));
+        assert_eq!(std::collections::BTreeSet::from_iter(entries).len(), 20_000);
+    }
 
     #[test]
     fn only_an_object_that_is_the_whole_mark_of_its_own_block_is_recognized() {
