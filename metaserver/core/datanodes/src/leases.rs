@@ -5,8 +5,10 @@
 
 use std::time::{Duration, Instant};
 
-/// Limit of leases at a time.
-const MAX_LEASES: usize = 6;
+use crate::lock::CORES;
+
+/// So many leases are allowed on any machine, as in HDFS.
+const MIN_LIMIT: usize = 6;
 
 /// Time after which a lease ends without a report.
 const DURATION: Duration = Duration::from_secs(5 * 60);
@@ -19,16 +21,28 @@ struct Lease {
     expires: Instant,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct ReportLeases {
     leases: Vec<Lease>,
+    limit: usize,
+}
+
+impl Default for ReportLeases {
+    fn default() -> Self {
+        Self::for_cores(*CORES)
+    }
 }
 
 impl ReportLeases {
+    /// Allows a lease for each core, because a report uses one.
+    pub fn for_cores(cores: usize) -> Self {
+        Self { leases: Vec::new(), limit: cores.max(MIN_LIMIT) }
+    }
+
     /// Gives a DataNode a lease in place of the one that it has. Returns its number; 0: not now.
     pub fn grant(&mut self, uuid: &str, now: Instant) -> u64 {
         self.leases.retain(|lease| lease.expires > now && lease.uuid != uuid);
-        if self.leases.len() >= MAX_LEASES {
+        if self.leases.len() >= self.limit {
             return 0;
         }
         let number = rand::random_range(1..=u64::MAX);
@@ -48,9 +62,9 @@ mod tests {
 
     #[test]
     fn leases_are_limited_until_they_end_or_expire() {
-        let (mut leases, start) = (ReportLeases::default(), Instant::now());
+        let (mut leases, start) = (ReportLeases::for_cores(1), Instant::now());
         let numbers: Vec<u64> =
-            (0..MAX_LEASES).map(|uuid| leases.grant(&uuid.to_string(), start)).collect();
+            (0..MIN_LIMIT).map(|uuid| leases.grant(&uuid.to_string(), start)).collect();
         assert!(!numbers.contains(&0));
         assert_eq!(leases.grant("6", start), 0);
         leases.end("0", 0);
@@ -63,9 +77,18 @@ mod tests {
     }
 
     #[test]
+    fn a_large_machine_grants_a_lease_for_each_core() {
+        let (mut leases, now) = (ReportLeases::for_cores(32), Instant::now());
+        assert_eq!(
+            (0..40_u32).filter(|uuid| leases.grant(&uuid.to_string(), now) != 0).count(),
+            32
+        );
+    }
+
+    #[test]
     fn datanode_has_one_lease_at_a_time() {
-        let (mut leases, now) = (ReportLeases::default(), Instant::now());
-        for _ in 0..2 * MAX_LEASES {
+        let (mut leases, now) = (ReportLeases::for_cores(1), Instant::now());
+        for _ in 0..2 * MIN_LIMIT {
             assert_ne!(leases.grant("0", now), 0);
         }
         assert_eq!(leases.leases.len(), 1);

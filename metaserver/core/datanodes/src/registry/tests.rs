@@ -483,6 +483,7 @@ fn large_full_reports_are_processed_in_slices() {
 fn datanodes_that_ask_get_a_lease_until_their_report_is_finished() {
     let now = Instant::now();
     let datanodes = registered(&["0", "1", "2", "3", "4", "5", "6"], now);
+    datanodes.state.write().leases = crate::leases::ReportLeases::for_cores(1);
     let ask = |uuid| {
         let heartbeat = Heartbeat { wants_report_lease: true, ..heartbeat(&[uuid]) };
         datanodes.heartbeat(uuid, heartbeat, now).unwrap().report_lease
