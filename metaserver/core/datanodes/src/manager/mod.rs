@@ -36,7 +36,7 @@ use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Action, Restriction, Rows, RowsError, View};
 
 use crate::block_set::{BlockQueue, BlockSet};
-use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, rules};
+use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, block_scan, rules};
 use census::{Census, Sieve};
 use copies::Copies;
 use first_reports::FirstReports;
@@ -392,7 +392,7 @@ impl Manager {
     }
 
     /// Handles timeouts, and blocks that wait for their turn.
-    fn tick<R: Rows + ?Sized>(
+    fn tick<R: Rows + Sync + ?Sized>(
         &mut self,
         view: &View<'_, R>,
         round: &Round,
@@ -407,7 +407,7 @@ impl Manager {
         self.check_all(view, &ids, round, true)
     }
 
-    fn check_all<R: Rows + ?Sized>(
+    fn check_all<R: Rows + Sync + ?Sized>(
         &mut self,
         view: &View<'_, R>,
         ids: &[u64],
@@ -416,13 +416,13 @@ impl Manager {
     ) -> Result<(), RowsError> {
         let datanodes = Arc::clone(&self.datanodes);
         self.checks += ids.len() as u64;
+        let found = block_scan::look_up(view, ids)?;
         // Choosing the targets of a copy looks at all DataNodes if few can take it.
         for ids in ids.chunks(if may_copy { SLICE / 8 } else { SLICE }) {
-            let stored = ids.iter().map(|id| view.block_by_id(*id));
-            let stored = stored.collect::<Result<Vec<_>, _>>()?;
             datanodes.state.write_slice(|state| {
-                for (id, stored) in ids.iter().zip(&stored) {
-                    self.check(state, round, *id, stored.as_ref(), may_copy);
+                for id in ids {
+                    let at = found.binary_search_by_key(id, |stored| stored.block.block.id);
+                    self.check(state, round, *id, at.ok().map(|at| &found[at]), may_copy);
                 }
             });
         }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use metafs_datanodes::{BlockScan, Replica, StorageKind};
-use metafs_namespace::blocks::{Block, BlockOwner, FileBlock};
+use metafs_namespace::blocks::{Block, BlockOwner, FileBlock, StoredBlock};
 use metafs_namespace::command::BlockOp;
-use metafs_namespace::{Mutation, keys};
+use metafs_namespace::{Mutation, View, keys};
 
 use crate::clients::path;
 use crate::cluster::{Cluster, DEAD_AFTER};
@@ -24,6 +24,7 @@ fn a_scan_of_any_step_finds_the_same_as_lookups() {
     cluster.mutate(Mutation::SetStoragePolicy { path: path(ids[0]), policy: 7 }).unwrap();
     cluster.mutate(Mutation::Concat { target: path(ids[4]), sources: vec![path(ids[5])] }).unwrap();
     let expected = Vec::from_iter(ids.into_iter().filter_map(|id| cluster.stored(id)));
+    assert_eq!(cluster.view().blocks_by_id(&ids).unwrap(), expected);
     for limit in 1..6 {
         let (mut found, mut next) = (Vec::new(), Some(BlockOwner { file: 0, index: 0 }));
         while let Some(from) = next {
@@ -42,6 +43,35 @@ fn a_scan_of_any_step_finds_the_same_as_lookups() {
         found.sort_by_key(|stored| stored.file);
         assert_eq!(found, expected);
     }
+}
+
+#[test]
+fn blocks_at_any_distance_are_found_together_as_by_lookups() {
+    let mut cluster = Cluster::new(1);
+    let first = cluster.write(1, &[0], false);
+    let StoredBlock { file, block, .. } = cluster.stored(first).unwrap();
+    let mut rows = cluster.rows.clone();
+    for index in 1..600_u32 {
+        let id = first + 2 * u64::from(600 - index);
+        let row = FileBlock::committed(Block { id, ..block.block });
+        rows.rows.insert(keys::block(file, index), keys::encode(&row).unwrap());
+        rows.rows.insert(keys::block_owner(id), keys::encode(&BlockOwner { file, index }).unwrap());
+    }
+    let view = View::new(&rows).unwrap();
+    for distance in [1, 3, 128, 130, 201, 700] {
+        let ids = Vec::from_iter((first..first + 2000).step_by(distance));
+        let mut found = view.blocks_by_id(&ids).unwrap();
+        found.sort_by_key(|stored| stored.block.block.id);
+        assert_eq!(
+            found,
+            Vec::from_iter(ids.iter().filter_map(|id| view.block_by_id(*id).unwrap()))
+        );
+    }
+
+    let mut damaged = rows.clone();
+    damaged.rows.remove(&keys::block(file, 0));
+    let error = View::new(&damaged).unwrap().blocks_by_id(&[first, first + 2]).unwrap_err();
+    assert!(error.to_string().contains("its file does not have the block"), "{error}");
 }
 
 #[test]

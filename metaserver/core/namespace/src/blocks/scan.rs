@@ -73,6 +73,73 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(next)
     }
 
+    /// Like [`Self::block_by_id`] for ascending ids. Returns those that exist, in any order.
+    ///
+    /// It uses only short scans, so neighbours share a read, and a snapshot fills no cache.
+    ///
+    /// # Errors
+    /// If rows cannot be read, or contradict each other.
+    pub fn blocks_by_id(&self, ids: &[u64]) -> Result<Vec<StoredBlock>, RowsError> {
+        let mut owners: Vec<(BlockOwner, u64)> = Vec::with_capacity(ids.len());
+        let wanted = Vec::from_iter(ids.iter().map(|id| keys::block_owner(*id)));
+        self.visit_keys(&wanted, |at, value| {
+            owners.push((keys::decode(&wanted[at], value)?, ids[at]));
+            Ok(())
+        })?;
+        owners.sort_unstable_by_key(|(owner, _)| (owner.file, owner.index));
+        let wanted = Vec::from_iter(owners.iter().map(|(at, _)| keys::block(at.file, at.index)));
+        let mut blocks: Vec<StoredBlock> = Vec::with_capacity(owners.len());
+        self.visit_keys(&wanted, |at, value| {
+            let block: FileBlock = keys::decode(&wanted[at], value)?;
+            let (BlockOwner { file, .. }, id) = owners[at];
+            if at == blocks.len() && block.block.id == id {
+                blocks.push(StoredBlock { file, replication: 0, block, is_recent: false });
+            }
+            Ok(())
+        })?;
+        if let Some((_, id)) = owners.get(blocks.len()) {
+            let key = keys::block_owner(*id);
+            return Err(keys::corrupt(&key, "its file does not have the block".into()));
+        }
+        let indexes = Vec::from_iter(owners.iter().map(|(owner, _)| owner.index));
+        let mut done = 0;
+        while done < blocks.len() {
+            let group = blocks[done].file >> 8;
+            let end = blocks.partition_point(|stored| stored.file >> 8 <= group);
+            done += self.join_inodes(&mut blocks[done..end], &indexes[done..end])?;
+        }
+        Ok(blocks)
+    }
+
+    /// Visits the rows with these ascending keys, each with the position of its key.
+    fn visit_keys(
+        &self,
+        wanted: &[Vec<u8>],
+        mut visit: impl FnMut(usize, &[u8]) -> Result<(), RowsError>,
+    ) -> Result<(), RowsError> {
+        let mut at = 0;
+        while let Some(start) = wanted.get(at) {
+            // The table and 256 ids. Without a bound, a seek could pass very many deleted rows.
+            let prefix = &start[..8];
+            let end = at + wanted[at..].partition_point(|key| key.starts_with(prefix));
+            let mut skipped = 0;
+            self.scan_while(prefix, start, |key, value| {
+                skipped += 1;
+                while at < end && wanted[at].as_slice() <= key {
+                    if wanted[at].as_slice() == key {
+                        visit(at, value)?;
+                    }
+                    (at, skipped) = (at + 1, 0);
+                }
+                Ok(at < end && skipped < MAX_SKIPPED)
+            })?;
+            if skipped < MAX_SKIPPED {
+                at = end;
+            }
+        }
+        Ok(())
+    }
+
     /// The id that the next inode gets.
     pub fn next_inode(&self) -> u64 {
         self.state.next_inode
