@@ -74,6 +74,23 @@ pub struct ServerState {
     connections: Arc<Connections>,
 }
 
+/// Whether later commands may pass `op` while the leader loads its rows. The steps of a restore,
+/// for example, must keep their order.
+fn may_wait_for_rows(op: &Op) -> bool {
+    matches!(
+        op,
+        Op::Client(..)
+            | Op::AtMostOnce(..)
+            | Op::RecordAccess { .. }
+            | Op::Tokens(_)
+            | Op::RemoveSubtree { .. }
+            | Op::Reap { .. }
+            | Op::ExpireLeases { .. }
+            | Op::ExpireKept
+            | Op::MergeSnapshots { .. }
+    )
+}
+
 impl ServerState {
     pub(crate) fn new(
         config: Config,
@@ -300,15 +317,13 @@ impl ServerState {
         let Some(node) = self.node() else {
             return Err(ProposeError::Retriable("the server is starting".into()));
         };
-        // This comes before the gate and the time, which must be recent. The leader's own
-        // operations do not wait here, so they keep their order.
-        let is_of_client = matches!(
-            op,
-            Op::Client(..) | Op::AtMostOnce(..) | Op::RecordAccess { .. } | Op::Tokens(_)
-        );
+        // This comes before the gate and the time, which must be recent.
         let mut command = Command { time_ms: node.leader_time().unwrap_or(0), op };
-        if is_of_client && node.should_read_ahead(&command) {
+        if may_wait_for_rows(&command.op) && node.should_read_ahead(&command) {
             disk::read(|| node.read_ahead(&command)).await;
+            if let Some(reason) = self.stopped_reason() {
+                return Err(ProposeError::Retriable(reason));
+            }
         }
         if self.block_backup.gate.is_closed() && command.op.spoils_point() {
             Box::pin(self.block_backup.gate.pass()).await;

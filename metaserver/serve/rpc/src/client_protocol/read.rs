@@ -145,11 +145,11 @@ impl<'a> FileLocator<'a> {
         }
         let status = view.file_status(caller, path)?.ok_or_else(|| not_found(path))?;
         let content = view.inline_content(status.file_ref())?.unwrap_or_default();
-        self.retained.insert(status.file_ref(), content.clone(), view.time_ms(), Instant::now());
         let opened =
             locations::Opened { signer: self.signer, path, content: &content, user: &caller.user };
         let range = offset..offset.saturating_add(length);
         let inline = locations::locate(&status, range, self.server, Some(&opened));
+        self.retained.keep(&inline, &content, Instant::now());
         Ok(Opened::Inline(Box::new(self.datanodes.addresses.of_file(inline))))
     }
 

@@ -68,8 +68,7 @@ async fn load_applied(
 ) -> Result<Bytes, ContentError> {
     let Extent { file, offset, length } = claim.extent;
     let is_located = |bytes: &Bytes| server.signer.is_for_bytes(claim, bytes);
-    let retained = server.retained.get(file, Instant::now());
-    let retained = retained.and_then(|content| part(content, claim.extent)).filter(is_located);
+    let retained = server.retained.get(claim.bytes, Instant::now()).filter(is_located);
     let find = |view: &CommittedView<'_>| {
         let retained = retained.clone();
         let Some(end) = view.file_end(file)? else {
@@ -109,7 +108,7 @@ async fn load_applied(
 }
 
 /// Copies a part, so that a slow reader keeps no more memory than it has reserved.
-fn part(content: Bytes, extent: Extent) -> Option<Bytes> {
+pub(super) fn part(content: Bytes, extent: Extent) -> Option<Bytes> {
     match extent.of(&content)? {
         all if all.len() == content.len() => Some(content),
         part => Some(Bytes::copy_from_slice(part)),

@@ -32,6 +32,7 @@ use tokio::io::{
 };
 use tokio::net::TcpStream;
 use tokio::net::tcp::{ReadHalf, WriteHalf};
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::content::{self, ContentError};
@@ -185,6 +186,9 @@ fn claim_of(token: &TokenProto) -> Option<Claim> {
     }
 }
 
+/// Limits the threads that wait for the disk for refused tokens, which anyone can send.
+static PATH_LOOKUPS: Semaphore = Semaphore::const_new(64);
+
 /// Whether the client of a refused token gets the same file if it locates its path again.
 fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
     if Grant::claimed_by(token).is_ok_and(|grant| grant.pool != INLINE_POOL) {
@@ -193,6 +197,7 @@ fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
     }
     // A client without any token has its block from a listing, and has opened no file.
     let Some(claim) = claim_of(token) else { return *token == TokenProto::default() };
+    let Ok(_permit) = PATH_LOOKUPS.try_acquire() else { return false };
     // Only the active server has applied all renames.
     let path = server
         .backend

@@ -16,7 +16,7 @@ use sha2::Sha256;
 use crate::proto::common::TokenProto;
 
 /// The first half of an HMAC.
-type Code = [u8; 16];
+pub(super) type Code = [u8; 16];
 
 /// The part of an inline file that one block stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl Extent {
 pub(super) struct Claim {
     /// It comes first: metafs 0.2.0 takes it for the id of a deleted file, and refuses the read.
     path: Code,
-    bytes: Code,
+    pub(super) bytes: Code,
     pub(super) extent: Extent,
     /// The access time of the file. Until something sets it, it is the time of the creation. So it
     /// tells apart two files that got the same inode id in different histories.

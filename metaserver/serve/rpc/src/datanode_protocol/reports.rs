@@ -14,6 +14,7 @@ use metafs_datanodes::{
 };
 use metafs_frontend::Role;
 use prost::Message as _;
+use tokio::sync::Semaphore;
 
 use super::{check_cluster, register_command};
 use crate::call::{Call, CallResult, decode, decode_nested, encode};
@@ -35,6 +36,9 @@ const STANDBY_DELAY: Duration = Duration::from_millis(100);
 
 /// How late the other servers answer an incremental report of a busy DataNode.
 const BUSY_DELAY: Duration = Duration::from_millis(2);
+
+/// Limits the threads of full reports, which may come without a lease. Raft needs the same pool.
+static FULL_REPORTS: Semaphore = Semaphore::const_new(64);
 
 /// A report whose storages are not decoded yet.
 struct Report<'a> {
@@ -72,7 +76,11 @@ pub(super) async fn full(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let storages = decode_storages(storages, is_large).await?;
     let backend = Arc::clone(&call.server.backend);
     let uuid = registration.datanode_id.datanode_uuid;
-    let process = move || process_full(backend.datanodes(), &uuid, storages, &context);
+    let permit = FULL_REPORTS.acquire().await;
+    let process = move || {
+        let _permit = permit;
+        process_full(backend.datanodes(), &uuid, storages, &context)
+    };
     let stopped = |_| RpcError::io("The server stopped while it processed the report");
     let command = match tokio::task::spawn_blocking(process).await.map_err(stopped)? {
         Ok(()) => None,

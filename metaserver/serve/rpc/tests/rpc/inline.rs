@@ -268,7 +268,7 @@ fn a_reader_with_a_refused_token_is_not_sent_to_another_file() {
 
 #[test]
 fn a_token_gives_only_the_bytes_that_were_located() {
-    let server = start();
+    let server = start_with_key();
     let content = put(&server, 2000, 1024);
     let old = blocks(&server, 0, 2000);
     mutate(&server, Mutation::Truncate { path: "/f".into(), length: 1500 });
@@ -276,6 +276,11 @@ fn a_token_gives_only_the_bytes_that_were_located() {
     mutate(&server, Mutation::Append { path: path.clone(), holder: holder.clone(), create: None });
     let inode = metafs_namespace::inode::ROOT + 1;
     mutate(&server, Mutation::Complete { path, inode, holder, content: vec![0; 900].into() });
+    let new = blocks(&server, 0, 2400);
+    // The server retains both versions. After a restart, it has only the new one.
+    assert_eq!(Reader::new(&server).read(&old[1], 0, 976).unwrap(), content[1024..]);
+    assert_eq!(Reader::new(&server).read(&new[1], 0, 1024).unwrap()[476..], [0; 548]);
+    let server = server.restarted();
     blocks(&server, 0, 2400);
     assert_eq!(Reader::new(&server).read(&old[0], 0, 1024).unwrap(), content[..1024]);
     assert_eq!(Reader::new(&server).read(&old[1], 0, 976).map(drop), Err(Status::Error));
