@@ -202,7 +202,8 @@ async fn the_only_server_serves_the_rest_after_a_write_has_met_damage() {
             cluster.server_mut(0).kill().await?;
             cluster.server_mut(0).start()?;
         }
-        ensure!(cluster.server(0).log_tail(usize::MAX).contains("withdrawing commands"));
+        // It has found the damage while it read ahead, so the write never got into the log.
+        ensure!(!cluster.server(0).log_tail(usize::MAX).contains("stopped serving"));
         Ok(())
     })
     .await;

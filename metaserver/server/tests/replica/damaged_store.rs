@@ -3,10 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use metafs_namespace::Mutation;
+
 use crate::common::{Cluster, TIMEOUT};
 use crate::files::{flip_bit, list};
 use crate::snapshot::{compact, put_file};
-use crate::subject::{Replica, mkdirs, superuser};
+use crate::subject::{Replica, client, exists, mkdirs, superuser};
 
 const DIRECTORIES: usize = 100;
 
@@ -86,6 +88,22 @@ async fn only_server_remembers_what_a_query_found_and_serves_the_rest() {
         compact(&cluster).await;
     }
     assert_eq!(unreadable(node), lost);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_server_withdraws_a_command_that_meets_damage_while_it_is_applied() {
+    let mut cluster = flushed_server().await;
+    flip(&cluster, "blob");
+    restart(&mut cluster).await;
+    cluster.propose(mkdirs("/before")).await.reply.unwrap();
+    let node = cluster.members[0].node();
+    let delete = Mutation::Delete { path: "/file".into(), recursive: false };
+    node.propose(client(delete)).await.unwrap_err();
+    assert!(node.fatal_reason().is_some() && node.shutdown_damaged().await.unwrap());
+    restart(&mut cluster).await;
+    cluster.propose(mkdirs("/after")).await.reply.unwrap();
+    let node = cluster.members[0].node();
+    assert!(node.damage().is_some() && exists(node, "/before") && exists(node, "/file"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
