@@ -83,6 +83,8 @@ pub(crate) enum Area<'a> {
     Address(IpAddr),
     /// Only the identity of the machine counts.
     Machine(*const Machine),
+    /// One rack, without those below it.
+    Rack(&'a str),
     /// The racks at and below a path, in one zone or in all.
     Racks(Option<&'a str>, &'a str),
 }

@@ -7,16 +7,16 @@ use super::Index;
 
 /// Each list is sorted, and none is empty.
 #[derive(Debug)]
-pub(super) struct Lists<K>(HashMap<K, Vec<Index>>);
+pub(super) struct Lists<K, V = Index>(HashMap<K, Vec<V>>);
 
-impl<K> Default for Lists<K> {
+impl<K, V> Default for Lists<K, V> {
     fn default() -> Self {
         Self(HashMap::new())
     }
 }
 
-impl<K: Eq + Hash> Lists<K> {
-    pub fn get(&self, key: &K) -> &[Index] {
+impl<K: Eq + Hash, V: Copy + Ord> Lists<K, V> {
+    pub fn get(&self, key: &K) -> &[V] {
         self.0.get(key).map(Vec::as_slice).unwrap_or_default()
     }
 
@@ -25,16 +25,16 @@ impl<K: Eq + Hash> Lists<K> {
         self.0.len()
     }
 
-    pub fn insert(&mut self, key: K, index: Index) {
+    pub fn insert(&mut self, key: K, entry: V) {
         let list = self.0.entry(key).or_default();
-        if let Err(at) = list.binary_search(&index) {
-            list.insert(at, index);
+        if let Err(at) = list.binary_search(&entry) {
+            list.insert(at, entry);
         }
     }
 
-    pub fn remove(&mut self, key: &K, index: Index) {
+    pub fn remove(&mut self, key: &K, entry: V) {
         let Some(list) = self.0.get_mut(key) else { return };
-        if let Ok(at) = list.binary_search(&index) {
+        if let Ok(at) = list.binary_search(&entry) {
             list.remove(at);
         }
         if list.is_empty() {

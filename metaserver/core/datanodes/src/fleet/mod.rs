@@ -15,7 +15,7 @@ use crate::Registration;
 use crate::datanode::Datanode;
 use lists::Lists;
 pub use tally::DatanodeCounts;
-pub(crate) use tally::Tally;
+pub(crate) use tally::{Listed, Tally};
 
 /// Identifies a DataNode until it is removed.
 pub(crate) type Index = usize;

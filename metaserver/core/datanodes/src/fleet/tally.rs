@@ -16,6 +16,7 @@ use crate::Capacity;
 use crate::StorageKind::{Archive, Disk, Nvdimm, Provided, Ssd};
 use crate::datanode::Datanode;
 use crate::locality::Area;
+use crate::placement::choose_storage;
 
 /// Numbers of DataNodes, unless a field says otherwise.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -93,6 +94,21 @@ impl Space {
     }
 }
 
+/// A DataNode in a list. All lists of a storage type have the same order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Listed {
+    /// The most room on one of its disks, [`rounded`].
+    room: u64,
+    pub index: Index,
+}
+
+/// Rounds down to eight significant bits. Usual block sizes stay exact, and few heartbeats move a
+/// DataNode in its lists.
+fn rounded(bytes: u64) -> u64 {
+    let dropped = bytes.max(1).ilog2().saturating_sub(7);
+    (bytes >> dropped) << dropped
+}
+
 /// What one DataNode adds to the tally.
 #[derive(Debug, Default)]
 struct Share {
@@ -101,7 +117,7 @@ struct Share {
     space_in_service: Capacity,
     highest: Counters,
     rack: Option<Arc<str>>,
-    lists: Vec<u64>,
+    lists: Vec<(u64, Listed)>,
     valid_from: Option<Instant>,
     valid_until: Option<Instant>,
 }
@@ -115,7 +131,7 @@ pub(crate) struct Tally {
     pub highest: Counters,
     racks: Lists<Arc<str>>,
     /// By a hash of area and storage type, so that a lookup allocates nothing.
-    lists: Lists<u64>,
+    lists: Lists<u64, Listed>,
     hasher: RandomState,
     /// By index.
     shares: Vec<Share>,
@@ -131,9 +147,11 @@ impl Tally {
         self.racks.count()
     }
 
-    /// Returns the DataNodes in service that have a working storage of a type.
-    pub fn list(&self, area: Area<'_>, storage_type: StorageType) -> &[Index] {
-        self.lists.get(&self.key(area, storage_type))
+    /// Returns the DataNodes in service that have a working storage of a type with so much room.
+    /// Some may have up to 1% less, and reservations do not count.
+    pub fn list(&self, area: Area<'_>, storage_type: StorageType, room: u64) -> &[Listed] {
+        let (list, room) = (self.lists.get(&self.key(area, storage_type)), rounded(room));
+        &list[list.partition_point(|own| own.room < room)..]
     }
 
     fn key(&self, area: Area<'_>, storage_type: StorageType) -> u64 {
@@ -183,7 +201,11 @@ impl Tally {
             (share.space_in_service, share.rack) = (share.live_space, Some(datanode.rack.clone()));
             for kind in [Disk, Ssd, Archive, Provided, Nvdimm] {
                 if let Some(own) = kind.storage_type().filter(|_| datanode.storages.has(kind)) {
-                    share.lists.extend(datanode.position().areas().map(|area| self.key(area, own)));
+                    let disk = choose_storage(datanode.storages.reports().iter(), own, 0, 0);
+                    let room = disk.map_or(0, |disk| rounded(disk.remaining));
+                    let listed = Listed { room, index: datanode.index };
+                    let areas = datanode.position().areas().chain([Area::Rack(&datanode.rack)]);
+                    share.lists.extend(areas.map(|area| (self.key(area, own), listed)));
                 }
             }
         }
@@ -200,8 +222,8 @@ impl Tally {
             new.rack.iter().for_each(|rack| self.racks.insert(rack.clone(), index));
         }
         if old.lists != new.lists {
-            old.lists.iter().for_each(|key| self.lists.remove(key, index));
-            new.lists.iter().for_each(|key| self.lists.insert(*key, index));
+            old.lists.iter().for_each(|(key, listed)| self.lists.remove(key, *listed));
+            new.lists.iter().for_each(|(key, listed)| self.lists.insert(*key, *listed));
         }
         for (times, old, new) in [
             (&mut self.valid_from, old.valid_from, new.valid_from),

@@ -9,6 +9,7 @@
 //! would have none. A fallback of the storage policy is used when no DataNode has a wanted type,
 //! or when all replicas would be in one rack otherwise.
 
+mod candidates;
 mod search;
 
 use std::collections::{BTreeMap, HashSet};

@@ -1,11 +1,13 @@
 //! Finds the best DataNode for one replica.
 //!
 //! It draws DataNodes at random from the area in which the best ones are, and takes the first that
-//! no other can beat. Only if the draws fail does it compare all DataNodes of the area.
+//! no other can beat. If the draws fail, it draws from each rack of the block and from the rest
+//! separately. Only where those fail too does it compare all DataNodes that have room.
 
 use metafs_namespace::storage_type::StorageType;
 use rand::Rng;
 
+use super::candidates::Candidates;
 use super::{Choice, Demand, Policy};
 use crate::datanode::Datanode;
 use crate::fleet::Index;
@@ -35,6 +37,13 @@ impl Preference {
     fn is_ideal(self) -> bool {
         self.is_welcome() && !self.is_misfit
     }
+}
+
+/// The candidates for two storage types, one list after the other.
+struct Pool<'a> {
+    types: [StorageType; 2],
+    lists: [Candidates<'a>; 2],
+    count: usize,
 }
 
 /// The replicas of a block so far.
@@ -76,53 +85,84 @@ impl<'a> Search<'a> {
     /// Returns a random one of the best DataNodes that have room on one of two types.
     pub fn best(&self, types: [StorageType; 2], rng: &mut impl Rng) -> Option<Choice<'a>> {
         let favored = self.policy.favored.keys().filter_map(|index| self.choice(*index, types));
-        if let Some(best) = self.compare(favored, rng)
+        let favored = self.compare(favored, rng);
+        if let Some(best) = favored
             && self.preference(best.datanode).is_welcome()
         {
             return Some(best);
         }
         let rack = match self.racks[..] {
-            [first, second] if first != second => Some(Area::Racks(None, second)),
+            [first, second] if first != second => Some(Area::Rack(second)),
             _ => None,
         };
         let writer = self.policy.writer.filter(|_| self.racks.is_empty());
         let near = writer.into_iter().flat_map(Position::areas).chain(rack);
         for area in near.filter(|area| *area != Area::EVERYWHERE) {
-            if let Some(best) = self.best_in(area, types, true, rng)
+            if let Some(best) = self.best_in(area, &[], types, rng)
                 && self.preference(best.datanode).is_ideal()
             {
                 return Some(best);
             }
         }
-        self.best_in(Area::EVERYWHERE, types, rack.is_none() && self.policy.tally.racks() > 1, rng)
+        let may_fit = rack.is_none() && self.policy.tally.racks() > 1;
+        let is_best = |own: Preference| own.is_ideal() || (own.is_welcome() && !may_fit);
+        let all = self.pool(Area::EVERYWHERE, &[], types);
+        if let Some(best) = self.draw(&all, is_best, rng) {
+            return Some(best);
+        }
+        let mut used = self.racks.clone();
+        used.sort_unstable();
+        used.dedup();
+        let mut bests = vec![favored, self.best_in(Area::EVERYWHERE, &used, types, rng)];
+        for rack in used {
+            bests.push(self.best_in(Area::Rack(rack), &[], types, rng));
+        }
+        self.compare(bests.into_iter().flatten(), rng)
     }
 
-    /// `may_fit`: a usable DataNode of the area may be in the right rack.
+    /// Searches an area without some of its racks. The rules must treat the other racks alike.
     fn best_in(
         &self,
         area: Area<'_>,
+        without: &[&str],
         types: [StorageType; 2],
-        may_fit: bool,
         rng: &mut impl Rng,
     ) -> Option<Choice<'a>> {
-        let [first, second] = types.map(|own| self.policy.tally.list(area, own));
-        let count = first.len() + if types[0] == types[1] { 0 } else { second.len() };
-        let choice_at = |at: usize| {
-            let (index, listed) = match first.get(at) {
-                Some(index) => (*index, types[0]),
-                None => (second[at - first.len()], types[1]),
-            };
-            // A DataNode in both lists must not have two chances.
-            self.choice(index, types).filter(|own| own.storage.kind.storage_type() == Some(listed))
+        let pool = self.pool(area, without, types);
+        let drawn = self.draw(&pool, |own| !own.is_avoided, rng);
+        let all = (0..pool.count).filter_map(|at| self.choice_at(&pool, at));
+        drawn.or_else(|| self.compare(all, rng))
+    }
+
+    fn pool(&self, area: Area<'_>, without: &[&str], types: [StorageType; 2]) -> Pool<'a> {
+        let (tally, room) = (self.policy.tally, self.policy.request.block_size);
+        let lists = types.map(|own| {
+            let omitted =
+                without.iter().copied().map(|rack| tally.list(Area::Rack(rack), own, room));
+            Candidates::new(tally.list(area, own, room), omitted.collect())
+        });
+        let count = lists[0].count + if types[0] == types[1] { 0 } else { lists[1].count };
+        Pool { types, lists, count }
+    }
+
+    fn draw(
+        &self,
+        pool: &Pool<'_>,
+        is_best: impl Fn(Preference) -> bool,
+        rng: &mut impl Rng,
+    ) -> Option<Choice<'a>> {
+        (0..pool.count.min(DRAWS))
+            .filter_map(|_| self.choice_at(pool, rng.random_range(0..pool.count)))
+            .find(|choice| is_best(self.preference(choice.datanode)))
+    }
+
+    fn choice_at(&self, pool: &Pool<'_>, at: usize) -> Option<Choice<'a>> {
+        let (index, listed) = match at.checked_sub(pool.lists[0].count) {
+            None => (pool.lists[0].get(at)?, pool.types[0]),
+            Some(at) => (pool.lists[1].get(at)?, pool.types[1]),
         };
-        for _ in 0..count.min(DRAWS) {
-            let Some(choice) = choice_at(rng.random_range(0..count)) else { continue };
-            let preference = self.preference(choice.datanode);
-            if preference.is_ideal() || (preference.is_welcome() && !may_fit) {
-                return Some(choice);
-            }
-        }
-        self.compare((0..count).filter_map(choice_at), rng)
+        // A DataNode in both lists must not have two chances.
+        self.choice(index, pool.types).filter(|own| own.storage.kind.storage_type() == Some(listed))
     }
 
     fn compare(

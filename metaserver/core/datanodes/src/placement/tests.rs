@@ -199,6 +199,37 @@ fn a_new_block_visits_few_datanodes_and_all_get_their_share() {
     }
 }
 
+#[test]
+fn visits_do_not_grow_with_full_datanodes_or_with_one_large_rack() {
+    const BLOCK: u64 = 100 << 20;
+    // The room of DataNode 30, which is alone in its rack, and of all others.
+    for (alone, others, replicas) in
+        [(0, BLOCK - 1, 0), (BLOCK, BLOCK - 1, 1), (BLOCK, BLOCK, 3), (BLOCK - 1, BLOCK, 3)]
+    {
+        let [few, many] = [70_u8, 250].map(|count| {
+            let mut all = datanodes(&Vec::from_iter((0..count).map(|own| u8::from(own == 30))));
+            for (number, own) in all.iter_mut().enumerate() {
+                own.storages[0].remaining = if number == 30 { alone } else { others };
+            }
+            let (state, now) = registered(&all);
+            let (visits, mut rng) = (Cell::new(0_usize), StdRng::seed_from_u64(1));
+            let is_fit = |_: &Datanode| {
+                visits.set(visits.get() + 1);
+                true
+            };
+            let request = Request { block_size: BLOCK, ..writer(7, 3) };
+            for _ in 0..50 {
+                let chosen = state.choose(&request, &is_fit, &mut rng, now);
+                assert_eq!(chosen.len(), replicas);
+                let has_alone = chosen.iter().any(|own| own.datanode.registration.uuid == "30");
+                assert_eq!(has_alone, alone == BLOCK);
+            }
+            visits.get()
+        });
+        assert!(many <= 2 * few, "{alone}, {others}: {few}, {many}");
+    }
+}
+
 /// Returns DataNodes with all kinds of racks, machines, storages, loads and states.
 fn random_state(rng: &mut StdRng) -> (State, Instant) {
     let mut all = datanodes(&[0; 30][..rng.random_range(1..30_usize)]);

@@ -348,7 +348,7 @@ impl Datanodes {
 
     /// Counts the DataNodes in service that have a working storage of a type.
     pub fn count_with(&self, storage_type: StorageType, now: Instant) -> usize {
-        self.state.read().datanodes.tally(now).list(Area::EVERYWHERE, storage_type).len()
+        self.state.read().datanodes.tally(now).list(Area::EVERYWHERE, storage_type, 0).len()
     }
 
     /// Returns the live DataNodes with this host name or IP address.
