@@ -36,7 +36,10 @@ pub(crate) fn look_up<R: Rows + Sync + ?Sized>(
 }
 
 /// Reads the first part on this thread, and each other one on its own.
-fn in_parallel<P: Copy + Send, T: Send>(parts: &[P], read: impl Fn(P) -> T + Sync) -> Vec<T> {
+pub(crate) fn in_parallel<P: Copy + Send, T: Send>(
+    parts: &[P],
+    read: impl Fn(P) -> T + Sync,
+) -> Vec<T> {
     let Some((first, others)) = parts.split_first() else { return Vec::new() };
     let read = &read;
     thread::scope(|scope| {

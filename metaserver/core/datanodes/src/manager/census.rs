@@ -11,9 +11,10 @@ use super::round::Round;
 use crate::block_scan::BlockScan;
 use crate::block_set::BlockSet;
 use crate::lock::CORES;
-use crate::rules;
+use crate::replicas::StorageNumber;
 use crate::state::State;
 use crate::storage_numbers::ByStorage;
+use crate::{Replica, rules};
 
 /// Limit of blocks that a thread reads in a step.
 const STEP: usize = 16_384;
@@ -103,9 +104,27 @@ impl Sieve {
         Self { racks: racks.collect(), names: datanodes().map(|d| d.rack.clone()).collect() }
     }
 
-    pub fn is_sound(&self, state: &State, round: &Round, stored: &StoredBlock) -> bool {
+    /// Returns each block, the last one first, with whether it is sound.
+    pub fn sift<'b>(
+        &self,
+        state: &State,
+        round: &Round,
+        blocks: &'b [StoredBlock],
+    ) -> impl Iterator<Item = (&'b StoredBlock, bool)> {
+        let ids = blocks.iter().rev().map(|stored| stored.block.block.id);
+        blocks.iter().rev().zip(state.replicas.replicas_of_each(ids)).map(|(stored, replicas)| {
+            let shown = replicas.filter(|(at, replica)| !state.leftovers.hides(*at, replica.block));
+            (stored, self.is_sound(round, stored, shown))
+        })
+    }
+
+    fn is_sound(
+        &self,
+        round: &Round,
+        stored: &StoredBlock,
+        replicas: impl Iterator<Item = (StorageNumber, Replica)>,
+    ) -> bool {
         let block = &stored.block.block;
-        let replicas = state.replicas_of(block.id);
         let rack = |at| self.racks.get(at).map(|position| &*self.names[*position as usize]);
         let replicas = replicas.map(|(at, replica)| (rack(at), replica));
         rules::is_sound(stored, replicas, round.has_racks)

@@ -361,24 +361,42 @@ impl Manager {
         self.checks += parts.iter().map(|blocks| blocks.len() as u64).sum::<u64>();
         let datanodes = Arc::clone(&self.datanodes);
         let sieve = datanodes.state.read_slice(|state| Sieve::new(state, round));
+        // Each block that is not simply sound, and whether it needs the full check.
+        let sift = |part: usize| {
+            let mut found = Vec::new();
+            for blocks in parts[part].rchunks(SIEVE_SLICE) {
+                datanodes.state.parallel_slice(|state| {
+                    for (stored, is_sound) in sieve.sift(state, round, blocks) {
+                        let id = stored.block.block.id;
+                        let needs_check = !is_sound
+                            || self.findings.has(id)
+                            || self.write_offs.blocks.contains(id)
+                            || self.being_cut_back.contains(id)
+                            || stored.block.lost_from.is_some()
+                            || stored.block.is_short()
+                            || self.backup.concerns(&stored.block)
+                            || self.forecast.as_ref().is_some_and(|forecast| forecast.has(id));
+                        if needs_check || self.reserves.concerns(stored) {
+                            found.push((stored, needs_check));
+                        }
+                    }
+                });
+            }
+            found.reverse();
+            found
+        };
+        let found = block_scan::in_parallel(&Vec::from_iter(0..parts.len()), sift);
         let mut others = Vec::new();
-        for blocks in parts.iter().flat_map(|blocks| blocks.chunks(SIEVE_SLICE)) {
+        // A block whose replicas have changed meanwhile is in the queue again.
+        for blocks in found.iter().flat_map(|blocks| blocks.chunks(SIEVE_SLICE)) {
             datanodes.state.read_slice(|state| {
-                others.extend(blocks.iter().filter(|stored| {
-                    let id = stored.block.block.id;
-                    let needs_check = self.findings.has(id)
-                        || self.write_offs.blocks.contains(id)
-                        || self.being_cut_back.contains(id)
-                        || stored.block.lost_from.is_some()
-                        || stored.block.is_short()
-                        || self.backup.concerns(&stored.block)
-                        || self.forecast.as_ref().is_some_and(|forecast| forecast.has(id))
-                        || !sieve.is_sound(state, round, stored);
-                    if !needs_check {
+                for &(stored, needs_check) in blocks {
+                    if needs_check {
+                        others.push(stored);
+                    } else {
                         self.reserves.record_sound(state, stored);
                     }
-                    needs_check
-                }));
+                }
             });
         }
         for blocks in others.chunks(SLICE) {

@@ -64,6 +64,12 @@ impl Reserves {
         self.in_one_rack.remove(id);
     }
 
+    /// Whether [`Self::record_sound`] may change anything.
+    pub fn concerns(&self, stored: &StoredBlock) -> bool {
+        let sets = [&self.lacking.all, &self.last.all, &self.pairs, &self.in_one_rack];
+        stored.replication <= 2 || sets.iter().any(|set| set.contains(stored.block.block.id))
+    }
+
     /// Records any block. `stored` is `None` if no file has the block.
     pub fn record(
         &mut self,

@@ -158,6 +158,15 @@ impl ReplicaMap {
         self.entries(block, self.pages.get(block))
     }
 
+    /// Like [`Self::replicas`] for many blocks. It is fastest if their ids descend.
+    pub fn replicas_of_each(
+        &self,
+        blocks: impl Iterator<Item = u64>,
+    ) -> impl Iterator<Item = impl Iterator<Item = Entry>> {
+        let mut cursor = self.pages.cursor();
+        blocks.map(move |block| self.entries(block, cursor.get(block)))
+    }
+
     fn entries(&self, block: u64, slot: Slot) -> impl Iterator<Item = Entry> {
         let rest = if slot.is_in_table() { self.table.get(&block) } else { None };
         slot.entries(block).chain(rest.into_iter().flatten().copied())

@@ -7,7 +7,7 @@
 //! Each page has a lock, so that several reports fill slots at once. They hold one lock at a time.
 //! Readers lock recursively, because the visitor of a scan may look a block up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map};
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -55,6 +55,35 @@ pub(super) struct Pages {
     bytes: AtomicUsize,
 }
 
+/// Finds the pages of many ids. If they descend in small steps, it walks instead of searching.
+pub(super) struct Cursor<'a> {
+    pages: &'a BTreeMap<u64, RwLock<Page>>,
+    /// The last id, its page, and the pages before that.
+    id: u64,
+    page: Option<(&'a u64, &'a RwLock<Page>)>,
+    earlier: btree_map::Range<'a, u64, RwLock<Page>>,
+}
+
+impl<'a> Cursor<'a> {
+    fn seek(&mut self, id: u64) -> Option<(&'a u64, &'a RwLock<Page>)> {
+        let last = std::mem::replace(&mut self.id, id);
+        if id > last || self.page.is_none_or(|(first, _)| first.saturating_sub(id) > 8 * CELL) {
+            self.earlier = self.pages.range(..=id);
+            self.page = self.earlier.next_back();
+        }
+        while self.page.is_some_and(|(first, _)| *first > id) {
+            self.page = self.earlier.next_back();
+        }
+        self.page
+    }
+
+    pub fn get(&mut self, id: u64) -> Slot {
+        let Some((first, page)) = self.seek(id) else { return Slot::default() };
+        let page = page.read_recursive();
+        page.offset(*first, id).and_then(|offset| page.get(offset)).unwrap_or_default()
+    }
+}
+
 fn cell(id: u64) -> u64 {
     id - id % CELL
 }
@@ -70,12 +99,12 @@ impl Pages {
         self.bytes.load(Relaxed)
     }
 
+    pub fn cursor(&self) -> Cursor<'_> {
+        Cursor { pages: &self.pages, id: 0, page: None, earlier: btree_map::Range::default() }
+    }
+
     pub fn get(&self, id: u64) -> Slot {
-        let Some((first, page)) = self.pages.range(..=id).next_back() else {
-            return Slot::default();
-        };
-        let page = page.read_recursive();
-        page.offset(*first, id).and_then(|offset| page.get(offset)).unwrap_or_default()
+        self.cursor().get(id)
     }
 
     /// Calls `add` with the slots of replicas, which it must not empty. Returns the replicas for
@@ -86,22 +115,34 @@ impl Pages {
         mut add: impl FnMut(&Replica, &mut Slot) -> bool,
     ) -> Vec<Replica> {
         let (mut others, mut used, mut bytes) = (Vec::new(), 0, 0);
-        for replica in replicas {
-            let mut is_done = false;
-            if let Some((first, page)) = self.pages.range(..=replica.block).next_back() {
-                let mut page = page.write();
+        let (mut cursor, mut rest) = (self.cursor(), replicas);
+        while let Some(&Replica { block: last, .. }) = rest.last() {
+            let found = cursor.seek(last);
+            let ids = found.map_or(0, |(first, _)| *first)..=last;
+            let count =
+                rest.iter().rev().take_while(|replica| ids.contains(&replica.block)).count();
+            let run;
+            (rest, run) = rest.split_at(rest.len() - count);
+            let Some((first, page)) = found else {
+                others.extend(run);
+                continue;
+            };
+            let mut page = page.write();
+            let before = (page.used(), page.bytes());
+            for replica in run {
+                let mut is_done = false;
                 let is_full = matches!(&*page, Page::Sparse(listed) if listed.len() >= MAX_SPARSE);
                 if !is_full && let Some(offset) = page.offset(*first, replica.block) {
-                    let before = (page.used(), page.bytes());
                     page.update(offset, |slot| is_done = add(replica, slot));
-                    used += page.used() - before.0;
-                    bytes += page.bytes() - before.1;
+                }
+                if !is_done {
+                    others.push(*replica);
                 }
             }
-            if !is_done {
-                others.push(*replica);
-            }
+            used += page.used() - before.0;
+            bytes += page.bytes() - before.1;
         }
+        others.sort_by_key(|replica: &Replica| replica.block);
         self.used.fetch_add(used, Relaxed);
         self.bytes.fetch_add(bytes, Relaxed);
         others
@@ -207,8 +248,21 @@ impl Pages {
     }
 }
 
+/// Starts where the offset would be if the ids were evenly spread. Each step of a binary search
+/// would wait for another part of the memory.
 fn search(listed: &[Listed], offset: u32) -> Result<usize, usize> {
-    listed.binary_search_by_key(&offset, |(offset, _)| u32::from_ne_bytes(*offset))
+    let at = |(at, _): &Listed| u32::from_ne_bytes(*at);
+    let Some(last) = listed.last().map(at).filter(|last| *last >= offset) else {
+        return Err(listed.len());
+    };
+    let mut place = (u64::from(offset) * listed.len() as u64 / (u64::from(last) + 1)) as usize;
+    while place > 0 && at(&listed[place]) > offset {
+        place -= 1;
+    }
+    while at(&listed[place]) < offset {
+        place += 1;
+    }
+    if at(&listed[place]) == offset { Ok(place) } else { Err(place) }
 }
 
 impl Page {
