@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use metafs_namespace::inode::Inode;
+use smallvec::SmallVec;
 
 use super::delta::{MAX_LENGTH, Space};
 use super::pack::Pack;
@@ -45,7 +46,8 @@ pub(super) struct Group {
     /// Whether a name without a record is absent.
     pub is_complete: bool,
     pub used: UseMark,
-    packs: Vec<(Pack, UseMark)>,
+    /// Most directories have one, and a lookup then waits for the memory once less.
+    packs: SmallVec<[(Pack, UseMark); 1]>,
     /// The sums of all packs.
     records: usize,
     bytes: usize,
@@ -69,7 +71,7 @@ impl Group {
     pub fn size(&self) -> usize {
         2 * size_of::<Self>()
             + self.inode.as_deref().map_or(0, Inode::size)
-            + self.packs.capacity() * size_of::<(Pack, UseMark)>()
+            + usize::from(self.packs.spilled()) * self.packs.capacity() * size_of::<(Pack, UseMark)>()
             + self.bytes
     }
 
@@ -116,14 +118,14 @@ impl Group {
 
     fn free_empty_packs(&mut self) {
         if self.records == 0 {
-            (self.packs, self.bytes) = (Vec::new(), 0);
+            (self.packs, self.bytes) = (SmallVec::new(), 0);
         }
     }
 
     /// Sets the value of a name. If the record does not fit, the name becomes unknown.
     pub fn put(&mut self, place: Place<'_>, value: &[u8]) {
         if self.packs.is_empty() {
-            self.packs = vec![Default::default()];
+            self.packs.push(Default::default());
         }
         let at = position(place, self.packs.len());
         let fits = place.name.len().max(value.len()) <= MAX_LENGTH

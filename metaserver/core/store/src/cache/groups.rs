@@ -52,7 +52,11 @@ impl Groups {
     }
 
     fn shard(&self, key: Key) -> &Shard {
-        let (Key::Directory(id) | Key::Blocks(id)) = key;
+        let id = match key {
+            // New directories then go to a shard that is in the CPU's cache.
+            Key::Directory(id) => id / 64,
+            Key::Blocks(id) => id,
+        };
         &self.shards[spread(id, self.shards.len())]
     }
 
@@ -121,7 +125,7 @@ impl Groups {
 }
 
 /// Maps successive numbers evenly to `0..count`.
-pub(super) fn spread(number: u64, count: usize) -> usize {
+fn spread(number: u64, count: usize) -> usize {
     ((u128::from(number.wrapping_mul(0x9E37_79B9_7F4A_7C15)) * count as u128) >> 64) as usize
 }
 

@@ -4,7 +4,6 @@
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::groups::spread;
 use crate::place::Place;
 
 #[derive(Clone, Copy)]
@@ -31,7 +30,7 @@ pub(super) struct Stamps {
 
 impl Stamps {
     pub fn new(stripes: usize) -> Self {
-        Self { stripes: vec![[0; 4]; stripes.max(1)], version: 0, cleared: 0 }
+        Self { stripes: vec![[0; 4]; stripes.next_power_of_two()], version: 0, cleared: 0 }
     }
 
     pub fn version(&self) -> u64 {
@@ -51,7 +50,8 @@ impl Stamps {
             Item::Entry(place) => (place.hash, 3),
             Item::Row(key) => (xxh3_64(key), 3),
         };
-        (spread(number, self.stripes.len()), column)
+        // Successive ids are together too.
+        (number as usize & (self.stripes.len() - 1), column)
     }
 
     pub fn start_version(&mut self) {
