@@ -71,7 +71,9 @@ impl Group {
     pub fn size(&self) -> usize {
         2 * size_of::<Self>()
             + self.inode.as_deref().map_or(0, Inode::size)
-            + usize::from(self.packs.spilled()) * self.packs.capacity() * size_of::<(Pack, UseMark)>()
+            + usize::from(self.packs.spilled())
+                * self.packs.capacity()
+                * size_of::<(Pack, UseMark)>()
             + self.bytes
     }
 
