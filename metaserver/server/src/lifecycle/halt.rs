@@ -67,8 +67,13 @@ pub(super) async fn stay_halted(
     mut ports: Tasks,
 ) -> Result<Option<Mode>, RunError> {
     tokio::select! {
-        biased;
-        () = wait_for(stopping) => Ok(restart_if_asked(server, ports).await),
-        reason = ports.join_any() => Err(RunError::Fatal(reason)),
+        () = wait_for(stopping.clone()) => {}
+        reason = ports.join_any() => {
+            // A port on another thread can learn of the request to stop first.
+            if !*stopping.borrow() {
+                return Err(RunError::Fatal(reason));
+            }
+        }
     }
+    Ok(restart_if_asked(server, ports).await)
 }

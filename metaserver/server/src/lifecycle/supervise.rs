@@ -29,8 +29,7 @@ pub(super) async fn run_node(
         }
     };
     let outcome =
-        run_until_end(wait_for(stopping), failure, [&mut tasks, &mut ports, &mut frontends.tasks])
-            .await;
+        run_until_end(stopping, failure, [&mut tasks, &mut ports, &mut frontends.tasks]).await;
     if let Err(error) = &outcome {
         server.set_stopped(Some(error.to_string()));
     }
@@ -55,20 +54,21 @@ pub(super) async fn run_node(
 /// Waits until the server is asked to stop, or must stop because of a failure. The end of a task is
 /// a failure too.
 async fn run_until_end(
-    stopping: impl Future<Output = ()>,
+    stopping: watch::Receiver<bool>,
     failure: impl Future<Output = String>,
     [tasks, ports, frontends]: [&mut Tasks; 3],
 ) -> Result<(), RunError> {
     // The order matters: ports end when the server is asked to stop, and tasks when the node fails.
     let reason = tokio::select! {
         biased;
-        () = stopping => return Ok(()),
+        () = wait_for(stopping.clone()) => return Ok(()),
         reason = failure => reason,
         reason = tasks.join_any() => reason,
         reason = ports.join_any() => reason,
         reason = frontends.join_any() => reason,
     };
-    Err(RunError::Fatal(reason))
+    // A port on another thread can learn of the request to stop first.
+    if *stopping.borrow() { Ok(()) } else { Err(RunError::Fatal(reason)) }
 }
 
 #[cfg(test)]
@@ -85,7 +85,8 @@ mod tests {
                 group.spawn("another task", pending());
             }
             groups[position].spawn("housekeeping", async { panic!("no disk") });
-            let ended = run_until_end(pending(), pending(), groups.each_mut()).await;
+            let (_stop, stopping) = watch::channel(false);
+            let ended = run_until_end(stopping, pending(), groups.each_mut()).await;
             let reason = ended.expect_err("it must stop").to_string();
             assert_eq!(reason, "stopped serving: housekeeping panicked: no disk");
         }
@@ -96,6 +97,21 @@ mod tests {
         let mut groups = [(); 3].map(|()| Tasks::default());
         groups[1].spawn("a port", async {});
         tokio::task::yield_now().await;
-        run_until_end(ready(()), ready("a failure".into()), groups.each_mut()).await.unwrap();
+        let (_stop, stopping) = watch::channel(true);
+        run_until_end(stopping, ready("a failure".into()), groups.each_mut()).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_port_that_learns_of_the_stop_first_is_no_failure() {
+        let mut groups = [(); 3].map(|()| Tasks::default());
+        groups[1].spawn("a port", async {});
+        tokio::task::yield_now().await;
+        let (stop, stopping) = watch::channel(false);
+        // It is polled after `stopping`, and before the ports.
+        let failure = async {
+            stop.send(true).unwrap();
+            pending().await
+        };
+        run_until_end(stopping, failure, groups.each_mut()).await.unwrap();
     }
 }
