@@ -1,5 +1,7 @@
 //! `metactl datanodes reports`: checks that all servers have the block reports of the DataNodes.
 
+use std::collections::HashSet;
+
 use anyhow::{Context as _, anyhow, ensure};
 use futures::future::try_join_all;
 use metafs_types::DatanodesStatus;
@@ -38,9 +40,17 @@ fn compare(leader: &DatanodesStatus, answers: &[Answer]) -> anyhow::Result<Strin
     for Answer { name, version, known } in answers {
         let is_older = answers.iter().any(|other| is_older_release(version, &other.version));
         let missing = expected.describe(name, &expected.missing_at(known));
+        let reported = known.datanodes.iter().filter(|own| own.reported);
+        let reported: HashSet<&str> = reported.map(|own| own.uuid.as_str()).collect();
+        let absent = leader.datanodes.iter().filter(|own| !reported.contains(&*own.uuid)).count();
         must_wait |= missing.is_some() && !is_older;
         lines.push(match missing {
-            None => format!("{name} has all block reports."),
+            None if absent == 0 => format!("{name} has all block reports."),
+            None => format!(
+                "{name} lacks only reports that are not awaited: {absent} of {} DataNodes are \
+                 silent, decommissioned, or have reported to no server.",
+                leader.datanodes.len()
+            ),
             Some(text) if is_older => {
                 format!("{text} It runs an older release, and is not awaited.")
             }
@@ -63,6 +73,14 @@ mod tests {
             DatanodeStatus { host_name: "d".into(), live: true, reported, ..Default::default() };
         let known = DatanodesStatus { datanodes: vec![datanode], ..Default::default() };
         Answer { name: name.into(), version: version.into(), known }
+    }
+
+    #[test]
+    fn a_silent_datanode_is_not_awaited_but_mentioned() {
+        let mut answers = [answer("a", "0.4.0", true), answer("b", "0.4.0", false)];
+        answers[0].known.datanodes[0].last_contact_ms = 35_000;
+        let text = compare(&answers[0].known, &answers).unwrap();
+        assert!(text.contains("b lacks only reports that are not awaited: 1 of 1"), "{text}");
     }
 
     #[test]
