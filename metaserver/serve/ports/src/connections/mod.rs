@@ -61,8 +61,8 @@ pub struct Connections {
 struct Table {
     open: HashMap<u64, Arc<Entry>>,
     next_id: u64,
-    /// The address that was rejected last, and when.
-    last_rejected: Option<(IpAddr, u64)>,
+    /// The address that was rejected last, and when. No address: any other would be too.
+    last_rejected: Option<(Option<IpAddr>, u64)>,
     /// When a new connection last met the limit.
     last_full_ms: Option<u64>,
 }
@@ -182,12 +182,15 @@ impl Connections {
         if table.open.len() >= self.capacity.connections {
             table.last_full_ms = Some(now);
             let address = peer.ip();
-            let again = |(rejected, at)| rejected == address && now < at + REJECT_AGAIN_MS;
+            let again = |(rejected, at): (Option<IpAddr>, u64)| {
+                rejected.is_none_or(|own| own == address) && now < at + REJECT_AGAIN_MS
+            };
             if table.last_rejected.is_some_and(again) {
                 return None;
             }
             if !table.reclaim_connections(Some(address), now) {
-                table.last_rejected = Some((address, now));
+                let is_crowd = reclaim::is_crowd(&table.candidates(now, |_| true));
+                table.last_rejected = Some(((!is_crowd).then_some(address), now));
                 return None;
             }
         }

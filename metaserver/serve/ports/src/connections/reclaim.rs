@@ -1,7 +1,7 @@
 //! Selects the connections to close when connections or memory run out. Pure.
 //!
 //! The address that uses most loses first. So no client can lock out others, however much it asks
-//! for.
+//! for. If no address has many connections, those in use stay, and the new one is rejected.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -20,6 +20,13 @@ const FIRST_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// One in this many idle connections is closed at a time. So a flood of new connections does not
 /// examine all open ones each time.
 const IDLE_FRACTION: usize = 64;
+
+/// An address has many connections above this number, or above one in so many of all.
+const MANY: u64 = 64;
+const MANY_FRACTION: u64 = 16;
+
+/// A connection counts as in use for so long after its start or its last request.
+const IN_USE_FOR: Duration = Duration::from_secs(1);
 
 /// An open connection that may be closed.
 #[derive(Clone, Copy, Debug)]
@@ -49,14 +56,28 @@ fn sum_by_address(
     (sums, largest)
 }
 
+/// Whether no address has many connections. Then it does not matter where a new one comes from.
+pub(super) fn is_crowd(open: &[Candidate]) -> bool {
+    are_few(sum_by_address(open, |_| 1).1, open)
+}
+
+fn are_few(count: u64, open: &[Candidate]) -> bool {
+    count <= MANY.min(open.len() as u64 / MANY_FRACTION)
+}
+
 /// Selects connections to close in favour of one from `newcomer`. None: the new one is rejected.
 pub(super) fn select_for_connection(open: &[Candidate], newcomer: Option<IpAddr>) -> Vec<u64> {
     let (counts, largest) = sum_by_address(open, |_| 1);
     let of_largest = || open.iter().filter(|candidate| counts[&candidate.address] == largest);
-    let mut idle: Vec<&Candidate> = of_largest().filter(|candidate| !candidate.busy).collect();
+    let is_crowd = are_few(largest, open);
+    let mut idle: Vec<&Candidate> = if is_crowd {
+        open.iter().filter(|own| !own.busy && own.inactive_for >= IN_USE_FOR).collect()
+    } else {
+        of_largest().filter(|candidate| !candidate.busy).collect()
+    };
     if idle.is_empty() {
         let own = newcomer.and_then(|address| counts.get(&address)).copied().unwrap_or_default();
-        let newcomer_has_few = own * 2 <= largest;
+        let newcomer_has_few = !is_crowd && own * 2 <= largest;
         return of_largest()
             .filter(|candidate| newcomer_has_few || candidate.inactive_for >= PROTECTED_FOR)
             .max_by_key(|candidate| candidate.inactive_for)
@@ -150,6 +171,14 @@ mod tests {
         slow.push(candidate(9, 1, true, 60));
         assert_eq!(select_for_connection(&slow, Some(address(1))), [9]);
         assert!(select_for_connection(&[], None).is_empty());
+    }
+
+    #[test]
+    fn clients_of_many_machines_do_not_displace_each_other() {
+        let mut open: Vec<_> = (0..32).map(|id| candidate(id, id as u8, id > 3, 0)).collect();
+        assert!(select_for_connection(&open, Some(address(99))).is_empty());
+        open.push(candidate(50, 50, false, 2));
+        assert_eq!(select_for_connection(&open, Some(address(99))), [50]);
     }
 
     #[test]
