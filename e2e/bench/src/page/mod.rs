@@ -92,11 +92,13 @@ mod tests {
         let directory = tempfile::tempdir()?;
         let results = directory.path().to_owned();
         save(&results, "1.json", false, 2e3)?;
-        let mix = read(&results.join("1.json"))?.replace("mkdirs", "production mix");
-        write(&results.join("2.json"), &mix)?;
+        for (number, (_, name, _)) in tables::ENGINES.iter().enumerate() {
+            let row = read(&results.join("1.json"))?.replace("mkdirs", name);
+            write(&results.join(format!("2-{number}.json")), &row)?;
+        }
         let (page, old) =
             (results.join("page.md"), "<!-- begin namenode -->1<!-- end namenode -->");
-        write(&page, &format!("{old}<!-- begin mix --><!-- end mix -->"))?;
+        write(&page, &format!("{old}<!-- begin engines --><!-- end engines -->"))?;
         run(&Args { results, write: Some(page.clone()) })?;
         let page = read(&page)?;
         assert!([old, "**2.00**", "A machine."].iter().all(|text| page.contains(text)), "{page}");

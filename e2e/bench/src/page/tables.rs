@@ -64,13 +64,11 @@ const FLOOD_COUNTS: &[Line] = &[
     ("flood", "flood of 1000 x 8: new terms", "1,000 × 8: elections (new terms) in all turns"),
 ];
 
-const ENGINES: &[Line] = &[
+pub(super) const ENGINES: &[Line] = &[
     ("engines", "engines: listing", "listing of 1,000 files"),
     ("engines", "engines: located listing", "listing of 1,000 files with locations, 8 clients"),
     ("engines", "engines: getBlockLocations", "getBlockLocations of a file with a block"),
 ];
-
-const MIX: &[Line] = &[("mix", "production mix", "calls of the mix")];
 
 const MEMORY: &[Line] =
     &[("large", "memory of a server with", "memory of the largest server with a million files")];
@@ -90,7 +88,7 @@ const BACKUP: &[Line] = &[
 ];
 
 /// Parts with a region of the same name. The other regions and the chart change only together.
-const SEPARATE: [&str; 4] = ["failover", "flood", "engines", "mix"];
+const SEPARATE: [&str; 3] = ["failover", "flood", "engines"];
 
 const RATES_HEADER: &str = "\
 | operations per second | NameNode | lock | metafs | ratio | in turns | p50 ms | p99 ms | CPU µs |
@@ -101,7 +99,7 @@ const BACKUP_HEADER: &str = "| measurement | Tablestore | S3 |\n|---|--:|--:|\n"
 
 pub struct Tables {
     /// The name and the text of each marked region.
-    pub regions: [(&'static str, String); 8],
+    pub regions: [(&'static str, String); 7],
     /// The regions that have all their figures, and may go into the page.
     pub complete: Vec<(&'static str, String)>,
     /// The parts that lack a result.
@@ -138,7 +136,6 @@ impl Tables {
         let flood = lines(FLOOD, &|name| compared(results.row(name)?))
             + &lines(FLOOD_COUNTS, &|name| counted(results.row(name)?));
         let engines = lines(ENGINES, &|name| compared(results.row(name)?));
-        let mix = lines(MIX, &|name| compared(results.row(name)?));
         let turns = |lines: &[Line]| {
             let samples = results.row(lines[0].1).and_then(|row| row.samples.get(&System::Metafs));
             format!("\nTurns of each system: {}.\n", samples.map_or(0, Vec::len))
@@ -152,7 +149,6 @@ impl Tables {
             ("failover", format!("{ALONE_HEADER}{failover}")),
             ("flood", format!("{flood_header}{flood}{}", turns(FLOOD))),
             ("engines", format!("{RATES_HEADER}{engines}{}", turns(ENGINES))),
-            ("mix", format!("{RATES_HEADER}{mix}{}", turns(MIX))),
         ];
         let has_common = missing.iter().all(|part| SEPARATE.contains(part));
         // The top of the page may describe another machine or version.
