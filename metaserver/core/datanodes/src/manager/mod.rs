@@ -16,6 +16,7 @@ mod first_reports;
 mod forecast;
 mod held;
 mod losses;
+mod recheck;
 mod recoveries;
 mod removals;
 mod reserves;
@@ -42,6 +43,7 @@ use copies::Copies;
 use first_reports::FirstReports;
 use forecast::Forecast;
 use held::Held;
+use recheck::Recheck;
 use recoveries::Recoveries;
 use removals::Removals;
 use reserves::Reserves;
@@ -61,9 +63,6 @@ const SIEVE_SLICE: usize = 2048;
 
 /// Interval at which copies are ordered and timeouts are checked.
 const TICK: Duration = Duration::from_secs(1);
-
-/// Least time after which blocks with a problem are checked again without an event.
-const RECHECK_AFTER: Duration = Duration::from_secs(30);
 
 /// A takeover waits for all unchecked blocks. The status of a move shows that if they are more than
 /// these, so that the NameNode is not stopped meanwhile.
@@ -125,7 +124,7 @@ pub struct Manager {
     /// What the last step was allowed to do.
     permissions: (bool, bool),
     last_tick: Instant,
-    last_recheck: Instant,
+    recheck: Recheck,
 }
 
 /// The results of the last check of each block.
@@ -178,7 +177,7 @@ impl Manager {
             reserves: Reserves::default(),
             permissions: (false, false),
             last_tick: now,
-            last_recheck: now,
+            recheck: Recheck::new(now),
         }
     }
 
@@ -328,13 +327,11 @@ impl Manager {
 
         let permissions = (round.may_command, round.awaits_reports);
         let postponed = &self.findings.postponed;
-        // A millisecond for each block keeps these checks at about 1% of a core.
-        let interval = RECHECK_AFTER.max(Duration::from_millis(postponed.len()));
-        if self.topology.update(&self.datanodes.state.read(), round)
+        let has_changed = self.topology.update(&self.datanodes.state.read(), round);
+        if self.recheck.is_due(postponed.len(), has_changed, round.now)
             || permissions != self.permissions
-            || round.now >= self.last_recheck + interval
         {
-            (self.permissions, self.last_recheck) = (permissions, round.now);
+            (self.permissions, self.recheck) = (permissions, Recheck::new(round.now));
             let queue =
                 if census::pays_for(postponed, round) { &mut bulk_changed } else { backlog };
             queue.insert_all(postponed);
