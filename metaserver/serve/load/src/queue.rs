@@ -26,6 +26,10 @@ const FIRST_ESTIMATE: u64 = MS / 20;
 const TURNS_PER_PARDON: u32 = 64;
 /// The floor rises by this part of all costs, so that ever new users cannot starve an old one.
 const AGEING: u64 = 1024;
+/// While others wait, the capped account gets at most so many times as much as all of them.
+const CAP: u64 = 3;
+/// It makes up for at most so much, because it may have had the server to itself for hours.
+const MAX_EXCESS: u64 = 4 * CREDIT;
 
 struct Account<W> {
     time: u64,
@@ -51,6 +55,10 @@ pub(crate) struct Queue<W> {
     pub threads: u64,
     /// Whether only one user has made calls lately.
     pub is_alone: bool,
+    /// The account whose weight is so high that it would starve the others.
+    pub capped: Option<usize>,
+    /// What that account has spent beyond [`CAP`].
+    excess: u64,
 }
 
 impl<W> Queue<W> {
@@ -63,6 +71,8 @@ impl<W> Queue<W> {
             spent: 0,
             threads: 1,
             is_alone: true,
+            capped: None,
+            excess: 0,
         }
     }
 
@@ -78,9 +88,11 @@ impl<W> Queue<W> {
         })
     }
 
-    /// Forgets an account. Returns false if a task of it still waits.
+    /// Forgets an account. Returns false if it is the capped one, or a task of it still waits.
     pub fn close(&mut self, id: usize) -> bool {
-        self.accounts[id].waiting.is_empty() && self.accounts.try_remove(id).is_some()
+        self.capped != Some(id)
+            && self.accounts[id].waiting.is_empty()
+            && self.accounts.try_remove(id).is_some()
     }
 
     pub fn waiting(&self) -> usize {
@@ -125,6 +137,10 @@ impl<W> Queue<W> {
     pub fn charge(&mut self, id: usize, weight: u32, measured: u64) {
         let account = &mut self.accounts[id];
         self.spent += measured;
+        self.excess = match self.capped == Some(id) {
+            true => MAX_EXCESS.min(self.excess + measured),
+            false => self.excess.saturating_sub(CAP * measured),
+        };
         let earlier = if account.spent.0 == self.round { account.spent.1 } else { 0 };
         account.spent = (self.round, earlier + measured);
         let limit = (CREDIT / 4).max(8 * account.estimate);
@@ -149,7 +165,9 @@ impl<W> Queue<W> {
     pub fn next_round(&mut self, granted: &mut Vec<W>) {
         (self.round, self.spent) = (self.round + 1, 0);
         let first = |id: &usize| Reverse((self.accounts[*id].time, *id, 0));
-        let mut order: BinaryHeap<_> = self.backlogged.iter().map(first).collect();
+        let resting = self.capped.filter(|_| self.excess > CREDIT && self.backlogged.len() > 1);
+        let others = self.backlogged.iter().filter(|id| Some(**id) != resting);
+        let mut order: BinaryHeap<_> = others.map(first).collect();
         let mut total = 0;
         while let Some(Reverse((time, id, own))) = order.pop()
             && total < ROUND
@@ -218,6 +236,18 @@ mod tests {
         assert_eq!(percentages(&run(&mut busy(&equal), 9000)), [33; 3]);
         let weighted = [(1000, 1, 300), (40, 8, 10), (300, 1, 70)];
         assert_eq!(percentages(&run(&mut busy(&weighted), 9000)), [10, 80, 10]);
+    }
+
+    #[test]
+    fn busy_datanodes_leave_a_quarter_to_users_who_have_used_the_disk() {
+        for (capped, share) in [(None, 100), (Some(0), 75)] {
+            let mut queue =
+                Queue { capped, ..busy(&[(500, 1000, 2000), (8, 1, 100), (8, 1, 100)]) };
+            (1..3).for_each(|user| queue.charge_wait(user, 1, 30 * MS));
+            assert_eq!(percentages(&run(&mut queue, 9000))[0], share);
+        }
+        let mut alone = Queue { capped: Some(0), ..busy(&[(500, 1000, 2000)]) };
+        assert_eq!(run(&mut alone, 100).len(), run(&mut busy(&[(500, 1000, 2000)]), 100).len());
     }
 
     #[test]

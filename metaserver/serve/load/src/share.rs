@@ -26,7 +26,7 @@ use crate::writes::WritePermit;
 
 /// Unused accounts are forgotten when there are more accounts than this.
 const KEPT_ACCOUNTS: usize = 4096;
-/// The weight of all DataNodes together.
+/// The weight of all DataNodes together. See also [`Queue::capped`].
 const DATANODES_WEIGHT: u32 = 1000;
 
 /// A kind of work. Each has accounts of its own, so it does not wait behind another kind.
@@ -130,6 +130,9 @@ impl Load {
             let weight = if lane == Lane::Datanodes { DATANODES_WEIGHT } else { 1 };
             Arc::new(Account { id: queue.open(), lane, name: name.clone(), weight: weight.into() })
         });
+        if lane == Lane::Datanodes {
+            queue.capped = Some(account.id);
+        }
         Share { load: self.clone(), account: account.clone() }
     }
 
