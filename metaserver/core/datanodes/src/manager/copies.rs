@@ -48,7 +48,31 @@ struct Pending {
     block: Block,
     /// The UUIDs of the source, and then of the targets.
     datanodes: Vec<String>,
+    /// When it was ordered, or sent.
     since: Instant,
+    is_sent: bool,
+}
+
+impl Pending {
+    /// Starts the time again when the source has fetched the command.
+    fn note_sending(&mut self, state: &State) {
+        if !self.is_sent
+            && let Some(source) = self.datanodes.first().and_then(|uuid| state.datanodes.get(uuid))
+            && !source.orders.copies.contains_key(&self.block.id)
+        {
+            (self.since, self.is_sent) = (source.last_seen, true);
+        }
+    }
+
+    /// The heartbeats tell the time, because a report may still wait in front of a busy leader.
+    fn has_failed(&self, state: &State, now: Instant) -> bool {
+        let timeout = TIMEOUT + Duration::from_secs(self.block.length >> 20);
+        let answering = |uuid: &String| state.datanodes.get(uuid).filter(|own| !own.is_stale(now));
+        let seen = self.datanodes.iter().map(|uuid| answering(uuid).map(|own| own.last_seen));
+        seen.min()
+            .flatten()
+            .is_none_or(|time| time.saturating_duration_since(self.since) >= timeout)
+    }
 }
 
 #[derive(Debug)]
@@ -183,7 +207,7 @@ impl Copies {
         }
         datanode.orders.copies.insert(block.id, command);
         state.reserve(block.id, &targets, block.length, Purpose::Copy);
-        self.pending.insert(block.id, Pending { block, datanodes, since: now });
+        self.pending.insert(block.id, Pending { block, datanodes, since: now, is_sent: false });
     }
 
     /// Ends the pending copy of a block if it has arrived, or if the block has changed.
@@ -207,12 +231,8 @@ impl Copies {
 
     /// Ends the copies that take too long or have lost a DataNode, and returns their blocks.
     pub fn expire(&mut self, state: &mut State, now: Instant) -> Vec<u64> {
-        let is_lost = |uuid: &String| state.datanodes.get(uuid).is_none_or(|d| d.is_stale(now));
-        let has_failed = |Pending { block, datanodes, since }: &&Pending| {
-            now.saturating_duration_since(*since)
-                >= TIMEOUT + Duration::from_secs(block.length >> 20)
-                || datanodes.iter().any(is_lost)
-        };
+        self.pending.values_mut().for_each(|copy| copy.note_sending(state));
+        let has_failed = |copy: &&Pending| copy.has_failed(state, now);
         let ids: Vec<u64> = self.pending.values().filter(has_failed).map(|p| p.block.id).collect();
         ids.iter().for_each(|id| self.end(state, *id));
         self.load.retain(|_, load| *load > 0);

@@ -48,3 +48,26 @@ fn a_failed_copy_releases_the_room_on_its_target() {
     assert!(!is_reserved(&cluster));
     assert_eq!(cluster.holders(id), [0]);
 }
+
+#[test]
+fn a_copy_is_not_repeated_because_a_busy_leader_sends_it_or_hears_of_it_late() {
+    // The DataNode that the leader does not get round to, and in which seconds.
+    for (late, silence) in [(0, 1..18), (1, 1..28)] {
+        let mut cluster = Cluster::new(2);
+        let id = cluster.write(1, &[0], false);
+        cluster.run(5);
+        cluster.set_replication(id, 2);
+        for second in 0..40 {
+            cluster.now += Duration::from_secs(1);
+            if second >= 28 {
+                cluster.work(0, true);
+            }
+            for datanode in (0..2).filter(|own| *own != late || !silence.contains(&second)) {
+                cluster.heartbeat(datanode, 0, true);
+                cluster.report(datanode, 0);
+            }
+            cluster.step(0);
+        }
+        assert_eq!((cluster.holders(id), cluster.commands), (vec![0, 1], 1), "{late}");
+    }
+}
