@@ -39,6 +39,11 @@ impl State {
         self.datanodes.tally(now).counts
     }
 
+    /// Counts the DataNodes in service that have a working storage of a type.
+    pub fn count_with(&self, storage_type: StorageType, now: Instant) -> usize {
+        self.datanodes.tally(now).all(storage_type, 0).iter().map(|list| list.len()).sum()
+    }
+
     /// Whether the DataNodes in service are in several racks.
     pub fn has_racks(&self, now: Instant) -> bool {
         self.datanodes.tally(now).racks() > 1
@@ -223,7 +228,10 @@ impl State {
                 && !request.excluded.contains(uuid)
                 && !request.existing.contains(uuid)
         };
-        let is_for_type = self.has_types && self.in_service(now).any(has_room);
+        let tally = self.datanodes.tally(now);
+        let lists = any.fallbacks().iter().flat_map(|own| tally.all(*own, request.block_size));
+        let is_for_type = self.has_types
+            && lists.flatten().filter_map(|own| self.datanodes.at(own.index)).any(has_room);
         is_for_type.then(|| request.types.wanted(1).first().copied())?
     }
 }

@@ -130,7 +130,7 @@ pub(crate) struct Tally {
     /// The highest block id and generation stamp that live DataNodes have reported.
     pub highest: Counters,
     racks: Lists<Arc<str>>,
-    /// By a hash of area and storage type, so that a lookup allocates nothing.
+    /// By a hash, so that a lookup allocates nothing.
     lists: Lists<u64, Listed>,
     hasher: RandomState,
     /// By index.
@@ -147,15 +147,26 @@ impl Tally {
         self.racks.count()
     }
 
-    /// Returns the DataNodes in service that have a working storage of a type with so much room.
-    /// Some may have up to 1% less, and reservations do not count.
-    pub fn list(&self, area: Area<'_>, storage_type: StorageType, room: u64) -> &[Listed] {
-        let (list, room) = (self.lists.get(&self.key(area, storage_type)), rounded(room));
+    /// Returns the stale or the other DataNodes in service that have a working storage of a type
+    /// with so much room. Some may have up to 1% less, and reservations do not count.
+    pub fn list(
+        &self,
+        area: Area<'_>,
+        storage_type: StorageType,
+        is_stale: bool,
+        room: u64,
+    ) -> &[Listed] {
+        let (list, room) = (self.lists.get(&self.key(area, storage_type, is_stale)), rounded(room));
         &list[list.partition_point(|own| own.room < room)..]
     }
 
-    fn key(&self, area: Area<'_>, storage_type: StorageType) -> u64 {
-        self.hasher.hash_one((area, storage_type as u8))
+    /// Returns both lists of the whole cluster.
+    pub fn all(&self, storage_type: StorageType, room: u64) -> [&[Listed]; 2] {
+        [false, true].map(|is_stale| self.list(Area::EVERYWHERE, storage_type, is_stale, room))
+    }
+
+    fn key(&self, area: Area<'_>, storage_type: StorageType, is_stale: bool) -> u64 {
+        self.hasher.hash_one((area, storage_type as u8, is_stale))
     }
 
     pub(super) fn mark_changed(&mut self, index: Index) {
@@ -199,13 +210,14 @@ impl Tally {
         }
         if datanode.is_in_service(now) {
             (share.space_in_service, share.rack) = (share.live_space, Some(datanode.rack.clone()));
+            let is_stale = datanode.is_stale(now);
             for kind in [Disk, Ssd, Archive, Provided, Nvdimm] {
                 if let Some(own) = kind.storage_type().filter(|_| datanode.storages.has(kind)) {
                     let disk = choose_storage(datanode.storages.reports().iter(), own, 0, 0);
                     let room = disk.map_or(0, |disk| rounded(disk.remaining));
                     let listed = Listed { room, index: datanode.index };
                     let areas = datanode.position().areas().chain([Area::Rack(&datanode.rack)]);
-                    share.lists.extend(areas.map(|area| (self.key(area, own), listed)));
+                    share.lists.extend(areas.map(|area| (self.key(area, own, is_stale), listed)));
                 }
             }
         }

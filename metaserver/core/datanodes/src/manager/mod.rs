@@ -221,7 +221,9 @@ impl Manager {
             !is_following && (!future.is_empty() || highest.lead(Counters::of(&pool)) > 0);
         let restrictions = restrictions.with(Restriction::BlocksFromFuture, is_behind);
         let may_command = restrictions.allows(Action::Command);
-        let round = Round::new(&self.datanodes, pool, jumps, &settings, progress, may_command, now);
+        let round = self.datanodes.state.read_slice(|state| {
+            Round::new(state, pool, jumps, &settings, progress, may_command, now)
+        });
         let round = Round { is_following, ..round };
 
         let is_restored = view.tablestore_mode()? == BackupMode::Recovery;
@@ -327,7 +329,8 @@ impl Manager {
 
         let permissions = (round.may_command, round.awaits_reports);
         let postponed = &self.findings.postponed;
-        let has_changed = self.topology.update(&self.datanodes.state.read(), round);
+        let has_changed =
+            self.datanodes.state.read_slice(|state| self.topology.update(state, round));
         if self.recheck.is_due(postponed.len(), has_changed, round.now)
             || permissions != self.permissions
         {
@@ -452,9 +455,12 @@ impl Manager {
         let orphans = orphaned.from(0).take(MAX_LISTED).collect();
         let redundancy = self.reserves.summary(missing, round.has_racks && is_settled);
         let (held_blocks, held_bytes) = self.held.count(&self.datanodes.state.read());
+        let ordered: usize = self
+            .datanodes
+            .state
+            .read_slice(|state| state.datanodes.values().map(|d| d.orders.deletions.len()).sum());
         let mut state = self.datanodes.state.write();
         self.topology.publish(&mut state, round.now);
-        let ordered: usize = state.datanodes.values().map(|d| d.orders.deletions.len()).sum();
         let status = BlocksStatus {
             under_replicated: under_replicated.len(),
             missing: missing.len(),

@@ -8,7 +8,8 @@ use metafs_namespace::blocks::BlockPool;
 
 use crate::StorageKind::{Archive, Disk, Nvdimm, Ssd};
 use crate::datanode::Datanode;
-use crate::{Capacity, Datanodes, StorageKind};
+use crate::state::State;
+use crate::{Capacity, StorageKind};
 
 /// How far the namespace and its backup are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +35,7 @@ pub(super) struct Round {
     pub default_replication: u16,
     /// False in a read-only cluster and in safe mode.
     pub may_command: bool,
-    /// See [`Datanodes::awaits_reports`].
+    /// See [`crate::Datanodes::awaits_reports`].
     pub awaits_reports: bool,
     /// The DataNodes in service are in several racks.
     pub has_racks: bool,
@@ -52,7 +53,7 @@ pub(super) struct Round {
 
 impl Round {
     pub fn new(
-        datanodes: &Datanodes,
+        state: &State,
         pool: BlockPool,
         jumps: Vec<Jump>,
         settings: &Settings,
@@ -60,7 +61,6 @@ impl Round {
         may_command: bool,
         now: Instant,
     ) -> Self {
-        let state = datanodes.state.read();
         let with = |kind| state.in_service(now).filter(move |datanode| datanode.storages.has(kind));
         let is_full = |datanode: &Datanode, kind| {
             let Capacity { capacity, remaining, .. } = datanode.storages.space(kind);
@@ -73,7 +73,8 @@ impl Round {
         let mut short_types =
             if has_disks { vec![Disk, Archive] } else { vec![Archive, Ssd, Nvdimm] };
         short_types.retain(|&kind| {
-            2 * with(kind).filter(|own| is_full(own, kind)).count() >= with(kind).count().max(1)
+            let all = kind.storage_type().map_or(0, |own| state.count_with(own, now));
+            all > 0 && 2 * with(kind).filter(|own| is_full(own, kind)).count() >= all
         });
         Self {
             now,

@@ -43,20 +43,25 @@ pub(super) struct Topology {
 impl Topology {
     /// Notes the DataNodes whose blocks must be checked. Returns whether any DataNode has changed.
     pub fn update(&mut self, state: &State, round: &Round) -> bool {
-        self.known.retain(|uuid, _| state.datanodes.contains_key(uuid));
         let leaves = |service| service != Service::InService;
         self.leaving.retain(|uuid, _| state.datanodes.get(uuid).is_some_and(|d| leaves(d.service)));
         self.lacking
             .retain(|(uuid, _), blocks| self.leaving.contains_key(uuid) && !blocks.is_empty());
         let concerns_all =
             std::mem::replace(&mut self.has_racks, round.has_racks) != round.has_racks;
-        let mut has_changed = false;
+        // Heartbeats wait meanwhile. Both lists have the same order, so none needs a lookup.
+        let (mut known, mut changed) = (self.known.iter().peekable(), Vec::new());
         for (uuid, datanode) in state.datanodes.iter() {
             let present = (datanode.standing(round.now), datanode.registered);
-            if !concerns_all && self.known.get(uuid) == Some(&present) {
-                continue;
+            while known.next_if(|(other, _)| *other < uuid).is_some() {}
+            if concerns_all
+                || known.next_if(|(other, own)| *other == uuid && **own == present).is_none()
+            {
+                changed.push((uuid, datanode, present));
             }
-            has_changed = true;
+        }
+        let has_changed = !changed.is_empty();
+        for (uuid, datanode, present) in changed {
             let before = self.known.insert(uuid.clone(), present.clone()).map(|(before, _)| before);
             let Standing { rack, service, is_live, .. } = present.0;
             let is_same = before
@@ -71,6 +76,9 @@ impl Topology {
             if concerns_all || leaves(service) || !is_same {
                 self.changed.insert(uuid.clone());
             }
+        }
+        if self.known.len() > state.datanodes.len() {
+            self.known.retain(|uuid, _| state.datanodes.contains_key(uuid));
         }
         if self.search.is_none() {
             self.search = self.next_search(state, round);

@@ -67,7 +67,8 @@ enum Demand {
     Idle,
     /// No stale ones.
     Answering,
-    Any,
+    /// Only stale ones, because no other can take a replica.
+    Stale,
 }
 
 /// Returns the disk of a type with the most room; `None`: there is no room for the block.
@@ -171,7 +172,7 @@ impl<'a> Policy<'a> {
         let (fallbacks, counts) = (self.request.types.fallbacks(), &self.tally.counts);
         let answering = self.attempt(Demand::Answering, fallbacks, rng);
         if answering.is_empty() && counts.answering < counts.in_service {
-            return self.attempt(Demand::Any, fallbacks, rng);
+            return self.attempt(Demand::Stale, fallbacks, rng);
         }
         answering
     }
@@ -210,7 +211,7 @@ impl<'a> Policy<'a> {
         let meets_demand = match demand {
             Demand::Idle => is_answering && (datanode.transfers as usize) <= self.max_transfers,
             Demand::Answering => is_answering,
-            Demand::Any => true,
+            Demand::Stale => !is_answering,
         };
         (self.is_fit)(datanode)
             && meets_demand

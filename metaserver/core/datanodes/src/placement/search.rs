@@ -3,6 +3,9 @@
 //! It draws DataNodes at random from the area in which the best ones are, and takes the first that
 //! no other can beat. If the draws fail, it draws from each rack of the block and from the rest
 //! separately. Only where those fail too does it compare all DataNodes that have room.
+//!
+//! Stale DataNodes have lists of their own. Excluded ones make the draws fail only if the request
+//! names nearly all, and then the comparison costs about as much as reading the request.
 
 use metafs_namespace::storage_type::StorageType;
 use rand::Rng;
@@ -136,10 +139,13 @@ impl<'a> Search<'a> {
 
     fn pool(&self, area: Area<'_>, without: &[&str], types: [StorageType; 2]) -> Pool<'a> {
         let (tally, room) = (self.policy.tally, self.policy.request.block_size);
+        let is_stale = matches!(self.demand, Demand::Stale);
         let lists = types.map(|own| {
-            let omitted =
-                without.iter().copied().map(|rack| tally.list(Area::Rack(rack), own, room));
-            Candidates::new(tally.list(area, own, room), omitted.collect())
+            let omitted = without
+                .iter()
+                .copied()
+                .map(|rack| tally.list(Area::Rack(rack), own, is_stale, room));
+            Candidates::new(tally.list(area, own, is_stale, room), omitted.collect())
         });
         let count = lists[0].count + if types[0] == types[1] { 0 } else { lists[1].count };
         Pool { types, lists, count }

@@ -230,6 +230,22 @@ fn visits_do_not_grow_with_full_datanodes_or_with_one_large_rack() {
     }
 }
 
+#[test]
+fn a_new_block_visits_few_datanodes_if_nearly_all_are_stale() {
+    for (answering, replicas) in [(0, 3), (1, 1), (3, 3)] {
+        let mut all = datanodes(&[0; 250]);
+        all.iter_mut().skip(answering).for_each(|own| own.is_stale = true);
+        let ((state, now), visits) = (registered(&all), Cell::new(0_usize));
+        let is_fit = |_: &Datanode| {
+            visits.set(visits.get() + 1);
+            true
+        };
+        let chosen = state.choose(&writer(7, 3), &is_fit, &mut StdRng::seed_from_u64(1), now);
+        assert_eq!(chosen.len(), replicas);
+        assert!(visits.get() < 30, "{answering}: {visits:?}");
+    }
+}
+
 /// Returns DataNodes with all kinds of racks, machines, storages, loads and states.
 fn random_state(rng: &mut StdRng) -> (State, Instant) {
     let mut all = datanodes(&[0; 30][..rng.random_range(1..30_usize)]);
@@ -286,7 +302,11 @@ fn a_search_finds_as_good_a_datanode_as_a_comparison_of_all() {
         let tally = state.datanodes.tally(now);
         let is_fit = |_: &Datanode| true;
         let policy = Policy::new(&state, &tally, &request, &is_fit, now);
-        for (demand, types) in [(Demand::Idle, [Ssd, Disk]), (Demand::Any, [Disk, Disk])] {
+        for (demand, types) in [
+            (Demand::Idle, [Ssd, Disk]),
+            (Demand::Answering, [Disk, Disk]),
+            (Demand::Stale, [Disk, Disk]),
+        ] {
             let mut search = Search::new(&policy, demand);
             for _ in 0..request.replicas {
                 let all = 0..state.datanodes.len();

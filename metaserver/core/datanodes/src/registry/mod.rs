@@ -20,7 +20,7 @@ use rand::seq::SliceRandom;
 use tokio::sync::Notify;
 
 use crate::datanode::STALE_AFTER;
-use crate::locality::{Area, Position};
+use crate::locality::Position;
 use crate::lock::SlicedLock;
 use crate::lookup::REPORT_TIME;
 use crate::report::ReportError;
@@ -348,7 +348,7 @@ impl Datanodes {
 
     /// Counts the DataNodes in service that have a working storage of a type.
     pub fn count_with(&self, storage_type: StorageType, now: Instant) -> usize {
-        self.state.read().datanodes.tally(now).list(Area::EVERYWHERE, storage_type, 0).len()
+        self.state.read().count_with(storage_type, now)
     }
 
     /// Returns the live DataNodes with this host name or IP address.
