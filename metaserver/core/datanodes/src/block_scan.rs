@@ -1,9 +1,7 @@
 //! Reads many blocks of the namespace on several threads: all in steps, or some by their ids.
 
-use std::panic::resume_unwind;
-use std::thread;
-
 use metafs_namespace::blocks::{BlockOwner, StoredBlock};
+use metafs_namespace::rows::parallel::in_parallel;
 use metafs_namespace::{Rows, RowsError, View};
 
 /// Up to so many blocks are looked up one by one, through RocksDB's cache.
@@ -26,35 +24,13 @@ pub(crate) fn look_up<R: Rows + Sync + ?Sized>(
     if ids.len() <= FEW {
         return ids.iter().filter_map(|id| view.block_by_id(*id).transpose()).collect();
     }
-    let shares = Vec::from_iter(ids.chunks(ids.len().div_ceil(LOOKUP_THREADS).max(MIN_SHARE)));
+    let shares = ids.chunks(ids.len().div_ceil(LOOKUP_THREADS).max(MIN_SHARE));
     let mut found: Vec<StoredBlock> = Vec::with_capacity(ids.len());
-    for blocks in in_parallel(&shares, |share| view.blocks_by_id(share)) {
+    for blocks in in_parallel("block-lookup", shares, |share| view.blocks_by_id(share)) {
         found.extend(blocks?);
     }
     found.sort_unstable_by_key(|stored| stored.block.block.id);
     Ok(found)
-}
-
-/// Reads the first part on this thread, and each other one on its own.
-pub(crate) fn in_parallel<P: Copy + Send, T: Send>(
-    parts: &[P],
-    read: impl Fn(P) -> T + Sync,
-) -> Vec<T> {
-    let Some((first, others)) = parts.split_first() else { return Vec::new() };
-    let read = &read;
-    thread::scope(|scope| {
-        let mut started = Vec::new();
-        for &part in others {
-            let builder = thread::Builder::new().name("block-scan".into());
-            started.push((part, builder.spawn_scoped(scope, move || read(part))));
-        }
-        let mut results = vec![read(*first)];
-        results.extend(started.into_iter().map(|(part, thread)| match thread {
-            Ok(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
-            Err(_) => read(part),
-        }));
-        results
-    })
 }
 
 /// What a scan has yet to read. The default is a scan that has ended.
@@ -85,7 +61,7 @@ impl BlockScan {
         limit: usize,
     ) -> Result<Vec<Vec<StoredBlock>>, RowsError> {
         let read = |(from, last): (BlockOwner, u64)| view.scan_blocks_through(from, last, limit);
-        let results = in_parallel(&self.ranges, read);
+        let results = in_parallel("block-scan", self.ranges.iter().copied(), read);
         let (mut parts, mut ranges) = (Vec::new(), Vec::new());
         for (result, (_, last)) in results.into_iter().zip(&self.ranges) {
             let (blocks, next) = result?;

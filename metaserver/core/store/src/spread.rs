@@ -1,7 +1,6 @@
 //! Spreads reads over a few threads, so that their waits for the disk overlap.
 
-use std::thread;
-
+use metafs_namespace::rows::parallel::in_parallel;
 use tokio::sync::Semaphore;
 
 use crate::disk::off_worker;
@@ -32,27 +31,15 @@ fn read_within<T: Send>(
     if permits.is_empty() {
         return Vec::new();
     }
-    let length = ids.len().div_ceil(permits.len() + 1);
-    let (own, others) = ids.split_at(length);
-    let read_part = &|part: &[u64]| part.iter().copied().map_while(&read).collect::<Vec<T>>();
-    off_worker(|| {
-        thread::scope(|scope| {
-            let mut threads = Vec::new();
-            for part in others.chunks(length) {
-                let builder = thread::Builder::new().name("read-listing".into());
-                threads.extend(builder.spawn_scoped(scope, move || read_part(part)).ok());
-            }
-            let mut found = read_part(own);
-            for thread in threads {
-                found.extend(thread.join().unwrap_or_default());
-            }
-            found
-        })
-    })
+    let parts = ids.chunks(ids.len().div_ceil(permits.len() + 1));
+    let read_part = |part: &[u64]| part.iter().copied().map_while(&read).collect::<Vec<T>>();
+    off_worker(|| in_parallel("read-listing", parts, read_part)).into_iter().flatten().collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::thread;
+
     use super::*;
 
     #[test]

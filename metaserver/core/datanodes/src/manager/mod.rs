@@ -33,6 +33,7 @@ use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::{Block, BlockChanges};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::{GIVE_UP_BLOCK, PIECES};
+use metafs_namespace::rows::parallel::in_parallel;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Action, Restriction, Rows, RowsError, View};
 
@@ -385,7 +386,7 @@ impl Manager {
             found.reverse();
             found
         };
-        let found = block_scan::in_parallel(&Vec::from_iter(0..parts.len()), sift);
+        let found = in_parallel("block-sieve", 0..parts.len(), sift);
         let mut others = Vec::new();
         // A block whose replicas have changed meanwhile is in the queue again.
         for blocks in found.iter().flat_map(|blocks| blocks.chunks(SIEVE_SLICE)) {

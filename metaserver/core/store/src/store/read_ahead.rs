@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use metafs_consensus::types::Entry;
+use metafs_namespace::rows::parallel::in_parallel;
 use metafs_namespace::{Batch, Command, Rows, RowsError};
 use openraft::EntryPayload;
 
@@ -111,23 +112,15 @@ impl Store {
         let commands = commands.take_while(|command| !command.op.is_bulk_load());
         let cold: Vec<Command> = commands.filter(|command| self.may_need_disk(command)).collect();
         let next = AtomicUsize::new(0);
-        let load = || {
+        let load = |_: usize| {
             while let Some(command) = cold.get(next.fetch_add(1, Ordering::Relaxed)) {
                 if self.load_rows_of(command) {
                     self.checks.lock().of_entries = CHECKS;
                 }
             }
         };
-        std::thread::scope(|scope| {
-            for _ in (1..cold.len().min(THREADS))
-                .take_while(|_| next.load(Ordering::Relaxed) < cold.len())
-            {
-                // Without a further thread, the others do its part.
-                let _ =
-                    std::thread::Builder::new().name("read-ahead".into()).spawn_scoped(scope, load);
-            }
-            load();
-        });
+        let has_work = |_: &usize| next.load(Ordering::Relaxed) < cold.len();
+        in_parallel("read-ahead", (0..cold.len().min(THREADS)).take_while(has_work), load);
         window
     }
 }
