@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 use metafs_admin_api::{Client, LearnerRequest, Phase, Role, Status};
-use metafs_config::{Config, Overrides, parse_memory};
+use metafs_config::{Config, MemoryFlag, Overrides, parse_memory_flag};
 use metafs_consensus::KeyFile;
 use metafs_metactl::cluster_client::ClusterClient;
 use metafs_metactl::formation;
@@ -72,8 +72,8 @@ pub struct DevOptions {
     #[arg(long)]
     block_backup: bool,
     /// Memory by which the server sizes its caches and RocksDB, such as 512Mi or 8Gi.
-    #[arg(long, env = "METAFS_MEMORY", value_parser = parse_memory)]
-    memory: Option<u64>,
+    #[arg(long, env = "METAFS_MEMORY", value_parser = parse_memory_flag)]
+    memory: Option<MemoryFlag>,
 }
 
 /// Ports that are free.
@@ -128,7 +128,7 @@ pub fn run(options: DevOptions, commit: &'static str) -> anyhow::Result<ExitCode
     })?;
     let config = write_config(&dir, &ports)
         .with_context(|| format!("cannot use the data directory {}", dir.display()))?;
-    let config = Config { memory: options.memory, ..config };
+    let config = Config { memory: options.memory.flatten(), ..config };
     let (log_filter, _flush_guard) = logging::start(&config.log)?;
     let runtime = process::runtime(None)?;
     let intro = introduction(&dir, &ports, temporary_dir.is_some());

@@ -19,7 +19,7 @@ use serde::Deserialize;
 use tracing_subscriber::EnvFilter;
 
 pub use external::ExternalConfig;
-pub use memory::{MEMORY_REQUEST_FILE, parse_memory};
+pub use memory::{MEMORY_REQUEST_FILE, MemoryFlag, parse_memory, parse_memory_flag};
 pub use security::sections::*;
 pub use worker::{WorkerConfig, WorkerOverrides};
 

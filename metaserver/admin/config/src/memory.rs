@@ -35,6 +35,14 @@ pub fn parse_memory(text: &str) -> Result<u64, String> {
     })
 }
 
+/// The value of `--memory`; `None`: it is empty, as a variable that a template has not filled.
+pub type MemoryFlag = Option<u64>;
+
+/// Like [`parse_memory`], but the text may be empty.
+pub fn parse_memory_flag(text: &str) -> Result<MemoryFlag, String> {
+    (!text.is_empty()).then(|| parse_memory(text)).transpose()
+}
+
 /// Reads [`MEMORY_REQUEST_FILE`] beside the configuration file `config`, if it exists.
 pub(crate) fn requested(config: &Path) -> Result<Option<u64>, ConfigError> {
     let path = config.with_file_name(MEMORY_REQUEST_FILE);
@@ -49,6 +57,11 @@ pub(crate) fn requested(config: &Path) -> Result<Option<u64>, ConfigError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_empty_flag_sets_no_memory() {
+        assert_eq!(["", "1Mi"].map(parse_memory_flag), [Ok(None), Ok(Some(1 << 20))]);
+    }
 
     #[test]
     fn memory_is_a_whole_number_of_at_least_a_mebibyte() {

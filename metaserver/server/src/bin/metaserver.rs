@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use metafs_admin_api::{Build, FormatRange};
-use metafs_config::{Config, Overrides, parse_memory};
+use metafs_config::{Config, MemoryFlag, Overrides, parse_memory_flag};
 use metafs_server::dev::{self, DevOptions};
 use metafs_server::worker::{self, WorkerOptions};
 
@@ -41,8 +41,8 @@ struct Cli {
     threads: Option<NonZeroUsize>,
     /// Memory by which the server sizes its caches and RocksDB, such as 512Mi or 8Gi. The default
     /// is the limit of its control group, or else a quarter of the machine's memory.
-    #[arg(long, env = "METAFS_MEMORY", value_parser = parse_memory)]
-    memory: Option<u64>,
+    #[arg(long, env = "METAFS_MEMORY", value_parser = parse_memory_flag)]
+    memory: Option<MemoryFlag>,
     #[command(subcommand)]
     command: Option<Command>,
 }
@@ -78,7 +78,7 @@ fn start(
         None => {}
     }
     let config = Config::load(&config.context("pass --config")?, Overrides { name, data_dir })?;
-    let config = Config { memory: memory.or(config.memory), ..config };
+    let config = Config { memory: memory.flatten().or(config.memory), ..config };
     metafs_server::security::prepare_process(&config)?;
     let (log_filter, _flush_guard) = metafs_server::telemetry::logging::start(&config.log)?;
     Ok(metafs_server::lifecycle::run::run(config, COMMIT, log_filter, threads)?)
