@@ -92,6 +92,11 @@ impl Source for CurrentRows<'_> {
     fn some_inodes(&self, ids: &[u64]) -> Vec<Arc<Inode>> {
         spread::read(ids, |id| self.inode(id).ok().flatten())
     }
+
+    fn some_blocks(&self, files: &[u64]) -> Vec<(u64, Bytes)> {
+        let rows = spread::read(files, |file| Some((file, self.get(&keys::block(file, 0)).ok()?)));
+        rows.into_iter().filter_map(|(file, row)| Some((file, row?))).collect()
+    }
 }
 
 /// Reads the rows as of one log index, while the state machine keeps applying entries.

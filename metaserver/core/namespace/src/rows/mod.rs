@@ -90,6 +90,12 @@ pub trait Rows {
         read_row(self, &keys::block(file, index))
     }
 
+    /// Announces that a query will read the blocks of these files, so that a slow storage can load
+    /// them together. Returns false if it has taken none, and the query should ask again later.
+    fn expect_blocks(&self, _files: &mut dyn Iterator<Item = u64>) -> bool {
+        true
+    }
+
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
         read_settings(self).map(Cow::Owned)
     }

@@ -32,6 +32,9 @@ pub(crate) trait Source: Rows {
 
     /// Reads the inodes with these sorted ids in parallel. It may leave any out.
     fn some_inodes(&self, ids: &[u64]) -> Vec<Arc<Inode>>;
+
+    /// Likewise for the row of the first block of each file. The other ones are next to it.
+    fn some_blocks(&self, files: &[u64]) -> Vec<(u64, Bytes)>;
 }
 
 /// Rows with a cache to which all their changes were published, and perhaps later ones.
@@ -248,6 +251,19 @@ impl<A: Access, R: Source> Rows for Cached<A, R> {
         let Some(row) = self.rows.get(&key)? else { return Ok(None) };
         self.fill(|c| c.add_block(file, index, &row));
         keys::decode(&key, &row).map(Some)
+    }
+
+    fn expect_blocks(&self, files: &mut dyn Iterator<Item = u64>) -> bool {
+        if !(self.fills && self.rows.is_slow()) {
+            return false;
+        }
+        let is_cold = |file: &u64| self.find(|c| c.block(*file, 0, false)).is_none();
+        let mut cold = Vec::from_iter(files.filter(is_cold));
+        cold.sort_unstable();
+        for (file, row) in self.rows.some_blocks(&cold) {
+            self.fill(|c| c.add_block(file, 0, &row));
+        }
+        true
     }
 
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {

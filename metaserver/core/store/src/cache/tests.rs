@@ -45,6 +45,11 @@ impl Source for Counted<'_> {
     fn some_inodes(&self, ids: &[u64]) -> Vec<Arc<Inode>> {
         ids.iter().skip(1).filter_map(|id| self.0.inode(*id).unwrap()).collect()
     }
+
+    fn some_blocks(&self, files: &[u64]) -> Vec<(u64, Bytes)> {
+        let row = |file: &u64| Some((*file, self.0.get(&keys::block(*file, 0)).unwrap()?));
+        files.iter().filter_map(row).collect()
+    }
 }
 
 type Reader<'a> = Cached<&'a Cache, Counted<'a>>;
@@ -145,6 +150,18 @@ fn a_listing_whose_reads_prove_slow_fetches_its_other_inodes_together() {
     let id = directory(0).id;
     assert_eq!(cached.children(id).unwrap().inodes, rows.children(id).unwrap().inodes);
     assert_eq!(cached.rows.1.get(), 3 + 1);
+}
+
+#[test]
+fn a_located_listing_whose_reads_prove_slow_fetches_its_other_blocks_together() {
+    let ((rows, _), cache) = (warehouse(), Cache::new(1 << 20));
+    let cached = Cached { rows: Counted(&rows, Cell::new(0), 3), ..reader(&cache, &rows) };
+    let ids = Vec::from_iter((0..WIDTH).map(|number| file(number).id));
+    for (at, id) in ids.iter().enumerate() {
+        assert_eq!(cached.expect_blocks(&mut ids[at..].iter().copied()), at >= 3);
+        assert_eq!(cached.block(*id, 0).unwrap(), rows.block(*id, 0).unwrap());
+    }
+    assert_eq!(cached.rows.1.get(), 3);
 }
 
 #[test]

@@ -69,12 +69,16 @@ pub(super) fn listing(
     let (start, mut count, mut replicas) = (out.begin_message(1), 0, 0);
     let remaining = loop {
         let (mut entries, mut last) = (page.entries(), None);
+        let with_blocks = page.entries().filter(|(inode, _)| inode.block_count() > 0);
+        let mut files = Some(with_blocks.map(|(inode, _)| inode.id));
         while count.max(replicas) < limit
             && let Some((inode, name)) = entries.next()
         {
+            files.take_if(|files| view.rows().expect_blocks(files));
             replicas += blocks.put_entry(out, view, inode, name)?;
             (count, last) = (count + 1, Some(name.as_bytes()));
         }
+        drop(files);
         let left = entries.count() + page.remaining as usize;
         let is_short = page.entries().len() < limit.div_ceil(3);
         if left == 0 || is_short || last.is_none() || count.max(replicas) >= limit {

@@ -178,10 +178,12 @@ fn entries(
         return Ok(DirectoryListingProto { partial_listing, remaining_entries: remaining });
     };
     let (mut converted, mut replicas) = (Vec::with_capacity(page.len()), 0_usize);
-    let mut page = page.into_iter();
+    let (mut page, mut is_announced) = (page.into_iter(), false);
     while replicas < limit
         && let Some(status) = page.next()
     {
+        let files = page.as_slice().iter().filter(|next| next.length > 0);
+        is_announced = is_announced || view.rows().expect_blocks(&mut files.map(|next| next.inode));
         let locations = locator.for_status(view, &status)?;
         let count = locations.as_ref().map_or(0, |file| file.blocks.len());
         replicas = replicas.saturating_add(count.saturating_mul(status.replication.into()));
