@@ -2,7 +2,7 @@
 
 use std::ops::Deref;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use metafs_consensus::fatal::Fatal;
@@ -14,6 +14,7 @@ use metafs_consensus::{
 };
 use metafs_datanodes::Datanodes;
 use metafs_format::Form as _;
+use metafs_load::Load;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::events::log::EventPage;
 use metafs_namespace::move_out::MoveOutPhase;
@@ -34,6 +35,8 @@ pub struct Replica {
     node: Arc<Node>,
     store: Arc<Store>,
     fatal: Fatal,
+    /// Is told of the threads that may wait for the disk.
+    pub(crate) load: OnceLock<Arc<Load>>,
 }
 
 impl Deref for Replica {
@@ -68,7 +71,7 @@ impl Replica {
         let fatal = volume.fatal.clone();
         let node = Node::start(config, volume, store.clone()).await?;
         store.start_warming();
-        Ok(Arc::new(Self { node, store, fatal }))
+        Ok(Arc::new(Self { node, store, fatal, load: OnceLock::new() }))
     }
 
     /// Replicates a command and waits until it is applied.
@@ -127,6 +130,7 @@ impl Replica {
         &self,
         query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
     ) -> Result<T, RowsError> {
+        let _reader = self.load.get().map(|load| load.count_reader());
         self.checked(self.store.read(|rows| View::new(rows).map(|view| query(&view))))
     }
 
@@ -135,6 +139,7 @@ impl Replica {
         &self,
         query: impl for<'v> FnOnce(&View<'v, dyn Rows + 'v>) -> T,
     ) -> Result<T, RowsError> {
+        let _reader = self.load.get().map(|load| load.count_reader());
         self.checked(self.store.read_uncached(|rows| View::new(rows).map(|view| query(&view))))
     }
 

@@ -8,6 +8,7 @@ use std::future::poll_fn;
 use std::mem;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -19,6 +20,32 @@ use crate::share::{Load, Share};
 
 /// Limits the reads of tasks that take no turns, such as the check of a token over HTTP.
 static WITHOUT_ACCOUNT: Semaphore = Semaphore::const_new(16);
+
+/// With so many threads at the disk, no turn begins. The slots allow far fewer, but a call reads
+/// without one where it expects its rows in memory. Raft needs some of the runtime's 512 threads.
+const MAX_READERS: usize = 192;
+
+/// A thread that may wait for the disk.
+#[derive(Debug)]
+pub struct Reader<'a>(&'a Load);
+
+impl Drop for Reader<'_> {
+    fn drop(&mut self) {
+        self.0.readers.fetch_sub(1, Relaxed);
+    }
+}
+
+impl Load {
+    /// Counts this thread as one that reads the disk, with or without a slot.
+    pub fn count_reader(&self) -> Reader<'_> {
+        self.readers.fetch_add(1, Relaxed);
+        Reader(self)
+    }
+
+    pub(crate) fn is_short_of_threads(&self) -> bool {
+        self.readers.load(Relaxed) >= MAX_READERS
+    }
+}
 
 /// How the work runs that this thread polls.
 enum Mode {
@@ -146,6 +173,17 @@ mod tests {
     use super::*;
     use crate::Lane;
     use crate::slots::SHARED_SLOTS;
+
+    #[tokio::test]
+    async fn no_call_begins_while_a_stalled_disk_holds_too_many_threads() {
+        let load = Arc::new(Load::default());
+        let mut stalled = Vec::from_iter((0..MAX_READERS).map(|_| load.count_reader()));
+        let (ann, work) = (load.share(Lane::Calls, "ann"), pin!(async {}));
+        let mut call = pin!(ann.run(work));
+        assert!(tokio::time::timeout(Duration::from_millis(5), &mut call).await.is_err());
+        stalled.pop();
+        call.await;
+    }
 
     #[tokio::test]
     async fn without_a_slot_a_call_times_out_while_another_user_reads() {

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use foldhash::HashMap;
@@ -55,6 +55,8 @@ pub struct Load {
     pub(crate) is_free: AtomicBool,
     pub(crate) unpaid: PerThread<Unpaid>,
     pub(crate) slots: Mutex<Slots<oneshot::Sender<Slot>>>,
+    /// See [`Load::count_reader`].
+    pub(crate) readers: AtomicUsize,
     usage: Usage,
     started: Instant,
 }
@@ -112,6 +114,7 @@ impl Default for Load {
             is_free: AtomicBool::new(true),
             unpaid: PerThread::default(),
             slots: Mutex::new(Slots::new()),
+            readers: AtomicUsize::new(0),
             usage: Usage::default(),
             started,
         }

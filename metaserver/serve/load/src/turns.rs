@@ -25,6 +25,8 @@ use crate::usage::{Amount, Operation};
 const ALONE_AFTER: Duration = Duration::from_secs(5);
 /// How often a dispatcher yields at most between two rounds.
 const MAX_YIELDS: usize = 16;
+/// How often a dispatcher looks whether the disk has released a thread.
+const STALL_PAUSE: Duration = Duration::from_millis(1);
 /// While no turn has to wait, a thread charges its turns together when they have cost so much.
 const MAX_UNPAID: Duration = Duration::from_micros(250);
 
@@ -53,7 +55,7 @@ impl Share {
             if !waiter.is_granted.load(Ordering::Acquire) {
                 return Poll::Pending;
             }
-        } else if self.load.is_free.load(Ordering::Relaxed) {
+        } else if self.load.is_free.load(Ordering::Relaxed) && !self.load.is_short_of_threads() {
             cost::begin_turn();
             return Poll::Ready(());
         }
@@ -61,7 +63,7 @@ impl Share {
         let mut state = self.load.state.lock();
         let may_begin =
             if has_grant { !state.queue.has_overrun(id) } else { state.queue.is_free() };
-        if may_begin {
+        if may_begin && !self.load.is_short_of_threads() {
             cost::begin_turn();
             return Poll::Ready(());
         }
@@ -183,6 +185,9 @@ impl Share {
 async fn dispatch(load: Arc<Load>) {
     let (runtime, mut granted) = (Handle::current().metrics(), Vec::new());
     loop {
+        while load.is_short_of_threads() {
+            tokio::time::sleep(STALL_PAUSE).await;
+        }
         // This lets the runtime look at its sockets and timers. Its global queue has the tasks that
         // other threads have woken, such as Raft after a sync of the log.
         for _ in 0..MAX_YIELDS {

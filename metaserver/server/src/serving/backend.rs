@@ -392,11 +392,12 @@ impl Backend for RaftBackend {
     }
 
     async fn commit_recovery(&self, block: Block) -> Result<(), FsError> {
-        let cut = self.node.view(|view| {
-            let stored = view.block_by_id(block.id).ok()??;
+        let cut = <dyn Backend>::fetch(self, |view| {
+            let Some(stored) = view.block_by_id(block.id)? else { return Ok(None) };
             let bytes = stored.block.cut_by_recovery(block.length);
-            (bytes > 0).then(|| (bytes, view.visible_path(stored.file).ok().flatten()))
-        });
+            Ok((bytes > 0).then(|| (bytes, view.visible_path(stored.file).ok().flatten())))
+        })
+        .await;
         self.propose(Op::Blocks(BlockOp::CommitRecovery(block))).await?;
         if let Ok(Some((bytes, path))) = cut {
             tracing::warn!(%block, ?path, bytes, "a file was closed below its flushed length");

@@ -265,6 +265,7 @@ impl ServerState {
     /// From now on the probe, the status and the metrics can say that the server is ready. So its
     /// ports for clients must listen already, or it must be stopped.
     pub fn set_node(&self, node: Arc<Replica>) {
+        let _ = node.load.set(self.load().clone());
         let _ = self.node.set(node);
     }
 
