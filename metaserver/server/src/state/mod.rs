@@ -25,6 +25,8 @@ use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
 use metafs_datanodes::Datanodes;
 use metafs_load::{Load, disk};
+use metafs_namespace::block_backup::BlockBackupOp::{ApplyTiers, RecordFlushed, ReleaseFiles};
+use metafs_namespace::command::BlockOp;
 use metafs_namespace::features::RUNNING_TIME;
 use metafs_namespace::{Command, Op};
 use metafs_ports::Connections;
@@ -88,6 +90,8 @@ fn may_wait_for_rows(op: &Op) -> bool {
             | Op::ExpireLeases { .. }
             | Op::ExpireKept
             | Op::MergeSnapshots { .. }
+            | Op::Blocks(BlockOp::CommitRecovery(_) | BlockOp::AcceptLosses(_))
+            | Op::Blocks(BlockOp::Backup(ApplyTiers | RecordFlushed(_) | ReleaseFiles(_)))
     )
 }
 
