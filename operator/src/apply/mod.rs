@@ -24,6 +24,7 @@ use tracing::info;
 
 use self::server_side::Applier;
 use crate::build::credentials::pod_credentials;
+use crate::build::rollback::with_history_of;
 use crate::build::templates::with_claim_metadata_of;
 use crate::build::{Objects, ReadReplicaObjects, secret, store_keys, tablestore_secret};
 use crate::cluster_secret;
@@ -249,8 +250,8 @@ async fn apply_set(
     applied: &mut AppliedObjects,
 ) -> Result<Option<StatefulSet>, Error> {
     let live = fetched.stateful_set(group);
-    let wanted =
-        &Box::new(with_claim_metadata_of(live.filter(|_| applied.is_metadata_refused), wanted));
+    let kept = live.filter(|_| applied.is_metadata_refused);
+    let wanted = &Box::new(with_history_of(live, with_claim_metadata_of(kept, wanted)));
     applied.record(Box::pin(unbound::replace(&applier.client, fetched, live, wanted)).await)?;
     let result = async {
         check_claims(&applier.client, cluster, fetched, wanted).await?;

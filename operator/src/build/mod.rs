@@ -12,6 +12,7 @@ pub mod pdb;
 pub mod pod;
 mod pod_counts;
 mod pod_identity;
+pub mod rollback;
 pub mod secret;
 pub mod security;
 pub mod service_account;

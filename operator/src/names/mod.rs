@@ -32,6 +32,8 @@ pub const CONFIG_HASH: &str = "metafs.dev/config-hash";
 ///
 /// A kubelet updates mounted files when the pod changes, and otherwise only about once a minute.
 pub const CREDENTIALS_VERSION: &str = "metafs.dev/tablestore-credentials";
+/// Annotation of the servers' StatefulSets; see [`crate::build::rollback`].
+pub const TEMPLATE_HISTORY: &str = "metafs.dev/template-history";
 /// Annotation of the Secret with these credentials: their source, and the stores that use them.
 pub const CREDENTIALS_USE: &str = "metafs.dev/credentials-use";
 /// Pod annotation with the same purpose, for the files of security and for the cluster key.

@@ -33,6 +33,7 @@ use self::local_volumes::UnreachableMember;
 use self::pods::{StatefulSetView, pod_view};
 use crate::apply::AppliedObjects;
 use crate::apply::resize;
+use crate::build::rollback::is_rolled_back;
 use crate::error::Error;
 use crate::fetch::FetchedObjects;
 use crate::names::{self, Group};
@@ -134,6 +135,8 @@ pub async fn observe(
             },
         }),
     };
+    let sets =
+        [(Group::Voters, &applied.voter_set), (Group::ReadReplicas, &applied.read_replica_set)];
     let view = View {
         cluster: name.clone(),
         voters_wanted: cluster.replicas,
@@ -142,6 +145,11 @@ pub async fn observe(
         read_replica_pods,
         template_observed: voter_set.template_observed()
             && (read_replica_pods == 0 || read_replica_set.template_observed()),
+        rolled_back: sets
+            .into_iter()
+            .filter(|(_, set)| set.iter().any(is_rolled_back))
+            .map(|(group, _)| group)
+            .collect(),
         record: fetched.record(),
         backup_form: cluster.backup.as_ref().map(|backup| backup.form).unwrap_or_default(),
         restores_backup: cluster.backup.as_ref().is_some_and(ValidatedBackup::restores_backup),

@@ -69,6 +69,8 @@ pub struct View {
     /// The StatefulSet controller has processed the present pod templates. Only then
     /// [`PodView::outdated`] is valid.
     pub template_observed: bool,
+    /// The groups that have returned to their former pod template.
+    pub rolled_back: Vec<Group>,
     pub record: FormationRecord,
     /// The spec asks to restore an existing backup into a new cluster.
     pub restores_backup: bool,

@@ -31,6 +31,7 @@ impl Simulator {
             read_replicas_wanted: self.read_replicas_wanted,
             read_replica_pods: self.read_replica_pods.max(self.read_replicas_wanted),
             template_observed: true,
+            rolled_back: Vec::new(),
             record: self.record.clone(),
             restores_backup: self.restores_backup,
             backup_form: Default::default(),

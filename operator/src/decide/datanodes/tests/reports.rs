@@ -1,5 +1,6 @@
 use super::simulator::{Simulator, blocks, host};
 use crate::decide::{Reason, Step, decide};
+use crate::names::Group;
 use crate::status::tests::ready_cluster;
 use crate::view::View;
 use crate::view::datanodes::DataNodesView;
@@ -90,6 +91,15 @@ fn a_revert_in_mid_rollout_does_not_wait_for_the_server_that_lacks_reports() {
     for lacking in [(true, 3_600), (false, 60)] {
         let view = with_servers([(false, 9_000), (true, 1_800), lacking]);
         assert!(restarts_a_server(&view), "{lacking:?}");
+    }
+}
+
+#[test]
+fn a_revert_of_a_finished_rollout_waits_only_after_a_day() {
+    for (uptime, goes_on) in [(9_000, true), (90_000, false)] {
+        let mut view = with_servers([(true, uptime), (true, uptime), (false, 60)]);
+        view.rolled_back = vec![Group::Voters];
+        assert_eq!(restarts_a_server(&view), goes_on);
     }
 }
 
