@@ -66,7 +66,7 @@ fn no_file(path: &str) -> FsError {
 }
 
 /// Returns the attributes and the last blocks of a file. Only the active server answers.
-pub(super) async fn file_end(call: &Call<'_>, path: &str, inode: u64) -> Result<FileEnd, RpcError> {
+async fn file_end(call: &Call<'_>, path: &str, inode: u64) -> Result<FileEnd, RpcError> {
     find_end(call, inode).await?.ok_or_else(|| no_file(path).into())
 }
 
@@ -81,6 +81,27 @@ pub(super) async fn find_end(call: &Call<'_>, inode: u64) -> Result<Option<FileE
         return Ok(Some(end));
     }
     call.read_active(|view, _| find(view)).await
+}
+
+/// Whether `holder` has a file open.
+pub(super) fn is_writer(end: &FileEnd, holder: &str) -> bool {
+    end.file.lease.as_ref().is_some_and(|open| open.holder == holder)
+}
+
+/// Like [`file_end`], for a file that `holder` must have open.
+pub(super) async fn written_end(
+    call: &Call<'_>,
+    path: &str,
+    inode: u64,
+    holder: &str,
+) -> Result<FileEnd, RpcError> {
+    if let Some(end) = find_end(call, inode).await?.filter(|end| is_writer(end, holder)) {
+        return Ok(end);
+    }
+    // This mutation only checks the lease, and its error says what became of the file.
+    let check = Mutation::SyncBlock { path: path.into(), inode, holder: holder.into(), length: 0 };
+    Box::pin(call.write(check)).await?;
+    file_end(call, path, inode).await
 }
 
 /// Returns the error for a file whose content can only be written over WebHDFS.
@@ -107,7 +128,8 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
     let request: AddBlockRequestProto = decode(request)?;
     let path = path::normalize(&request.src)?;
     let inode = opened_inode(call, &path, request.file_id).await?;
-    let FileEnd { file, layout, penultimate, .. } = file_end(call, &path, inode).await?;
+    let FileEnd { file, layout, penultimate, .. } =
+        written_end(call, &path, inode, &request.client_name).await?;
     if layout.is_inline() && file.length > 0 {
         return Err(use_webhdfs(&call.settings()?.nameservice, &path));
     }
@@ -219,11 +241,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
     } = decode(request)?;
     let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
-    let FileEnd { file, last, .. } = file_end(call, &path, inode).await?;
-    if file.lease.as_ref().is_none_or(|lease| *lease.holder != *client_name) {
-        let message = format!("Client (={client_name:.256}) is not the lease owner of {path}");
-        return Err(FsError::new(ErrorKind::LeaseExpired, message).into());
-    }
+    let FileEnd { file, last, .. } = written_end(call, &path, inode, &client_name).await?;
     let is_last = last.is_some_and(|last| last.block.id == blk.block_id);
     if call.backend().security().is_on() && !is_last {
         let message = format!("blk_{} is not the last block of {path}", blk.block_id);

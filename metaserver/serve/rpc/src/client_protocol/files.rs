@@ -211,7 +211,7 @@ pub(super) async fn complete(call: &mut Call<'_>, request: &[u8]) -> CallResult 
     let inode = opened_inode(call, &path, file_id).await?;
     let last = last.as_ref().map(datanodes::block);
     if let Some(last) = &last
-        && !is_replicated(call, inode, last).await?
+        && !may_complete(call, inode, &holder, last).await?
     {
         return encode(&CompleteResponseProto { result: false });
     }
@@ -221,9 +221,21 @@ pub(super) async fn complete(call: &mut Call<'_>, request: &[u8]) -> CallResult 
 
 /// Waits until DataNodes have reported the last two blocks of a file. [`blocks::add_block`] has
 /// waited for those before.
-async fn is_replicated(call: &Call<'_>, inode: u64, last: &Block) -> Result<bool, RpcError> {
-    let end = blocks::find_end(call, inode).await?;
-    let (penultimate, stored) = end.map_or((None, None), |end| (end.penultimate, end.last));
+///
+/// Waiting cannot help a client that has lost the lease, so the mutation answers it at once.
+async fn may_complete(
+    call: &Call<'_>,
+    inode: u64,
+    holder: &str,
+    last: &Block,
+) -> Result<bool, RpcError> {
+    let is_own = |end: &FileEnd| blocks::is_writer(end, holder);
+    let mut end = blocks::find_end(call, inode).await?.filter(is_own);
+    if end.is_none() {
+        // A new leader may not have applied the append yet.
+        end = call.read_active(|view, _| Ok(view.file_end(inode)?)).await?.filter(is_own);
+    }
+    let Some(FileEnd { penultimate, last: stored, .. }) = end else { return Ok(true) };
     let datanodes = call.backend().datanodes();
     if let Some(penultimate) = penultimate
         && !blocks::is_confirmed(datanodes, &penultimate.block).await
@@ -254,9 +266,9 @@ pub(super) async fn fsync(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.set_audit_path(&path);
     let length = u64::try_from(last_block_length.unwrap_or(-1)).unwrap_or(0);
     let inode = opened_inode(call, &path, file_id).await?;
-    let is_open = |end: FileEnd| end.file.lease.is_some_and(|open| open.holder == holder);
-    // Without the lease, the mutation returns the right error.
-    if length > 0 || !is_open(blocks::file_end(call, &path, inode).await?) {
+    if length == 0 {
+        blocks::written_end(call, &path, inode, &holder).await?;
+    } else {
         call.write(Mutation::SyncBlock { path, inode, holder, length }).await?;
     }
     Ok(Vec::new())

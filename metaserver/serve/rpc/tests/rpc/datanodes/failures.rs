@@ -77,3 +77,26 @@ fn a_datanode_with_a_fatal_disk_error_is_dead_until_it_registers_again() {
     failing.register();
     assert_eq!(replicas(), 2);
 }
+
+#[test]
+fn a_writer_that_has_lost_its_lease_is_told_so_although_no_block_is_reported() {
+    let server = start();
+    let _datanode = Datanode::start(&server, "a");
+    let mut writer = Writer::create(&server, "/f");
+    let first = written(&writer.add_block(None), BLOCK_SIZE);
+    let last = written(&writer.add_block(Some(&first)), BLOCK_SIZE);
+    let recover = metafs_rpc::proto::hdfs::RecoverLeaseRequestProto {
+        src: "/f".into(),
+        client_name: "other".into(),
+    };
+    writer.client.call("recoverLease", &recover).message::<()>();
+    let add = writer.add_block_request(Some(&last));
+    assert_eq!(writer.client.call("addBlock", &add).exception().0, "LeaseExpiredException");
+    let complete = CompleteRequestProto {
+        src: "/f".into(),
+        client_name: Writer::HOLDER.into(),
+        last: Some(last),
+        file_id: writer.inode,
+    };
+    assert_eq!(writer.client.call("complete", &complete).exception().0, "LeaseExpiredException");
+}
