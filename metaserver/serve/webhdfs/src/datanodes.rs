@@ -35,7 +35,8 @@ const FORWARDED: [&str; 8] = [
 
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
 
-/// Redirects to a DataNode with a replica of `block`, or to another one if all are excluded.
+/// Redirects to a DataNode with a replica of `block`, or to another one if only that is not
+/// excluded.
 ///
 /// `opened`: the file that the client reads.
 pub(crate) fn redirect_to_replica(
@@ -64,16 +65,13 @@ pub(crate) fn redirect_to_replica(
         return Err(WebHdfsError::io(message));
     }
     call.backend().datanodes().sort_for(call.position(), &mut replicas);
-    let nearest = replicas
-        .iter()
-        .map(|replica| call.reachable(&replica.datanode.registration))
-        .find(|datanode| !is_excluded(call, datanode));
-    match nearest.or_else(|| choose(call)) {
-        Some(datanode) => redirect_to(call, &datanode, opened),
-        None => Err(WebHdfsError::io(format!(
-            "Failed to find a DataNode for {path}: excludedatanodes names all that are live"
-        ))),
-    }
+    let mut holders = replicas.iter().map(|replica| call.reachable(&replica.datanode.registration));
+    let untried = holders.find(|datanode| !is_excluded(call, datanode)).or_else(|| choose(call));
+    // A client never takes a name off its list, so one timeout must not rule a DataNode out. The
+    // list grows with each attempt, which gives each holder its turn.
+    let turn = call.params.get("excludedatanodes").map_or(0, |names| names.split(',').count());
+    let again = || call.reachable(&replicas[turn % replicas.len()].datanode.registration);
+    redirect_to(call, &untried.unwrap_or_else(again), opened)
 }
 
 /// Redirects to a DataNode near the client; `None`: there is none that the client can use.

@@ -226,6 +226,9 @@ impl Relay {
             let Redirect { location } = answer.json().await?;
             let unknown = || not_now("The leader names a DataNode that this server does not know.");
             let (authority, second) = rules::split_location(&location).ok_or_else(unknown)?;
+            if failed.iter().any(|tried| tried == authority) {
+                break;
+            }
             if authority == own {
                 if !failed.is_empty() {
                     break;

@@ -193,7 +193,8 @@ fn requests_for_blocks_go_to_a_replica_that_is_not_excluded() {
     for excluded in ["a", "x,a:9864", "10.0.0.1:9866"] {
         assert_eq!(host(server.get(&format!("/f?op=OPEN&excludedatanodes={excluded}"))), "b:9864");
     }
-    for query in ["excludedatanodes=a,b", "offset=1024", "offset=3072", "user.name=mallory"] {
+    assert_eq!(host(server.get("/f?op=OPEN&excludedatanodes=a,b")), "a:9864");
+    for query in ["offset=1024", "offset=3072", "user.name=mallory"] {
         server.get(&format!("/f?op=OPEN&{query}")).expect(403);
     }
     let json = server.get("/f?op=GETFILEBLOCKLOCATIONS&offset=1024").json();
