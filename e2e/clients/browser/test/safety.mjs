@@ -28,7 +28,7 @@ await test("a user without permission sees no names, sizes or contents, and chan
   await directory("/private", "ann", "700");
   await write("/private/salaries", "secret");
   await open("files/");
-  await submit(/^User:/, { "User name": "no name" }, /user\.name/);
+  await submit(/^User:/, { "User name": "@realm" }, /user\.name/);
   await actAs("eve");
   await sees("no access", page.locator("tr", { hasText: "private" }));
   await submit("Delete private", { "Skip the trash": true }, /Permission denied: user=eve/);

@@ -5,16 +5,13 @@
 
 use std::borrow::Cow;
 
-use metafs_namespace::principal::check_name;
+use metafs_namespace::principal::short_name;
 
 use crate::error::WebHdfsError;
 
-/// `dfs.webhdfs.user.provider.user.pattern`.
-const USER_PATTERN: &str = "^[A-Za-z_][A-Za-z0-9._-]*[$]?$";
-
-/// `dfs.webhdfs.acl.provider.permission.pattern`.
-const ACL_PATTERN: &str = "^(default:)?(user|group|mask|other):[[A-Za-z_][A-Za-z0-9._-]]*:\
-    ([rwx-]{3})?(,(default:)?(user|group|mask|other):[[A-Za-z_][A-Za-z0-9._-]]*:([rwx-]{3})?)*$";
+/// The form of `aclspec`, for errors. Unlike HDFS's default, it allows any name.
+const ACL_PATTERN: &str = "^(default:)?(user|group|mask|other):[^:,]*:([rwx-]{3})?\
+    (,(default:)?(user|group|mask|other):[^:,]*:([rwx-]{3})?)*$";
 
 /// The decoded query of a request.
 #[derive(Debug)]
@@ -144,14 +141,10 @@ impl<'a> Params<'a> {
             .collect()
     }
 
-    /// `UserParam`: `user.name`.
+    /// `UserParam`: `user.name`, with the rules of RPC in place of a pattern.
     pub(crate) fn user(&self) -> Result<Option<&str>, WebHdfsError> {
-        let Some(user) = self.get("user.name") else { return Ok(None) };
-        if !is_user_name(user) {
-            return Err(pattern_mismatch("user.name", user, USER_PATTERN));
-        }
-        check_name(user).map_err(|error| WebHdfsError::parameter("user.name", error.message))?;
-        Ok(Some(user))
+        let user = self.get("user.name").map(short_name).transpose();
+        user.map_err(|error| WebHdfsError::parameter("user.name", error.message))
     }
 
     /// `AclPermissionParam`: `aclspec`, checked against its pattern but not parsed.
@@ -200,26 +193,15 @@ fn format_in_radix(number: i64, radix: u32) -> String {
     if radix == 8 && number >= 0 { format!("{number:o}") } else { number.to_string() }
 }
 
-fn is_name_byte(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-')
-}
-
-fn is_user_name(name: &str) -> bool {
-    let name = name.strip_suffix('$').unwrap_or(name);
-    name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
-        && name.bytes().all(is_name_byte)
-}
-
 fn is_acl_entry(entry: &str) -> bool {
     let entry = entry.strip_prefix("default:").unwrap_or(entry);
     let mut parts = entry.split(':');
-    let (Some(kind), Some(name), Some(permission), None) =
+    let (Some(kind), Some(_name), Some(permission), None) =
         (parts.next(), parts.next(), parts.next(), parts.next())
     else {
         return false;
     };
     matches!(kind, "user" | "group" | "mask" | "other")
-        && name.bytes().all(is_name_byte)
         && (permission.is_empty()
             || permission.len() == 3
                 && permission.bytes().all(|byte| matches!(byte, b'r' | b'w' | b'x' | b'-')))

@@ -48,11 +48,10 @@ fn numbers_have_the_ranges_and_messages_of_hadoop() {
 }
 
 #[test]
-fn names_and_acls_match_the_patterns_of_hadoop() {
-    for (user, valid) in
-        [("joe", true), ("_j.o-e$", true), ("1joe", false), ("a b", false), ("$", false)]
-    {
-        assert_eq!(is_user_name(user), valid, "{user}");
+fn users_and_acls_may_have_the_names_that_rpc_accepts() {
+    for (sent, user) in [("_j.o-e$", "_j.o-e$"), ("123", "123"), ("a+b", "a b"), ("joe@R", "joe")] {
+        let query = format!("user.name={sent}");
+        assert_eq!(Params::parse(&query).unwrap().user().unwrap(), Some(user));
     }
     for (spec, valid) in [
         ("user:joe:rwx", true),
@@ -62,7 +61,7 @@ fn names_and_acls_match_the_patterns_of_hadoop() {
         ("user:joe", false),
         ("user:joe:rw", false),
         ("nobody:joe:rwx", false),
-        ("user:a b:rwx", false),
+        ("group:1 b@c:rwx", true),
     ] {
         assert_eq!(is_acl_entry(spec), valid, "{spec}");
     }

@@ -289,6 +289,7 @@ fn acls_can_be_changed_and_read() {
         "Invalid value for webhdfs parameter \"aclspec\": Invalid value: \"joe:rwx\" does not \
          belong to the domain ^(default:)?(user|group|mask|other):",
     );
+    server.put("/d?op=MODIFYACLENTRIES&aclspec=user:a%0Ab:rwx").expect_error(400, HIAE, "control");
     server.put("/d?op=SETACL&aclspec=user:joe:").expect_error(400, HIAE, "Invalid <aclSpec>");
     server.put("/d?op=SETACL&aclspec=user:joe:xwr").expect_error(400, HIAE, "Invalid permission");
     server.put("/d?op=SETACL").expect_error(400, IAE, "Required param aclspec for op: SETACL");
@@ -538,12 +539,7 @@ fn the_user_comes_from_the_query_and_cannot_impersonate() {
         "User: ann is not allowed to impersonate joe",
     );
     home("&user.name=ann&doas=a%0Ab").expect_error(400, IAE, "parameter \"doas\"");
-    home("&user.name=a%20b").expect_error(
-        400,
-        IAE,
-        "Invalid value for webhdfs parameter \"user.name\": Invalid value: \"a b\" does not \
-         belong to the domain ^[A-Za-z_][A-Za-z0-9._-]*[$]?$",
-    );
+    home("&user.name=a%0Ab").expect_error(400, IAE, "parameter \"user.name\": Invalid name");
     assert_eq!(home("&user.name=ann&delegation=ignored").status, 200);
 }
 
