@@ -95,6 +95,27 @@ fn each_key_is_accounted_for_and_no_secret_is_shown() {
 }
 
 #[test]
+fn keys_without_a_setting_are_reported_if_users_notice_their_values() {
+    for pair in [
+        ("dfs.batched.ls.limit", "5"),
+        ("dfs.block.replicator.classname", "com.example.Policy"),
+        ("dfs.bytes-per-checksum", "1024"),
+        ("dfs.ls.limit", "5"),
+        ("dfs.namenode.replication.min", "2"),
+        ("dfs.namenode.safemode.min.datanodes", "3"),
+        ("dfs.namenode.snapshot.capture.openfiles", "false"),
+        ("dfs.namenode.snapshot.deletion.ordered", "true"),
+        ("dfs.namenode.snapshot.skip.capture.accesstime-only-change", "true"),
+        ("dfs.namenode.snapshot.trashroot.enabled", "true"),
+        ("dfs.storage.policy.enabled", "false"),
+        ("dfs.webhdfs.user.provider.user.pattern", "[0-9]+"),
+    ] {
+        let warnings = report(&[pair], &Target::Standalone).findings.warnings;
+        assert_eq!(examples(&warnings, "NotCarriedOver"), [pair.0]);
+    }
+}
+
+#[test]
 fn keys_that_metafs_cannot_honour_stop_the_move() {
     let provider = "dfs.namenode.inode.attributes.provider.class";
     let algorithm = "hadoop.security.secret-manager.key-generator.algorithm";

@@ -134,7 +134,7 @@ pub(super) const RULES: &[(&str, Rule)] = &[
          dfs.namenode.reject-unresolved-dn-topology-mapping dfs.ha.allow.stale.reads
          dfs.namenode.send.qop.enabled hadoop.security.instrumentation.requires.admin
          hadoop.ssl.require.client.cert dfs.client.https.need-auth hadoop.http.cross-origin.enabled
-         fs.trash.clean.trashroot.enable",
+         fs.trash.clean.trashroot.enable dfs.namenode.snapshot.skip.capture.accesstime-only-change",
         fixed("false"),
     ),
     ("dfs.namenode.replication.min dfs.namenode.maintenance.replication.min", fixed("1")),
@@ -147,6 +147,24 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ("dfs.namenode.fs-limits.max-component-length", fixed("255")),
     ("dfs.namenode.fs-limits.max-blocks-per-file", fixed("10000")),
     ("dfs.namenode.snapshot.max.limit dfs.namenode.snapshot.filesystem.limit", fixed("65536")),
+    ("dfs.ls.limit", fixed("1000")),
+    ("dfs.batched.ls.limit", fixed("100")),
+    (
+        "dfs.namenode.safemode.min.datanodes",
+        Differs {
+            unless: "0",
+            problem: "metafs has no safe mode at its start, so it waits for no number of DataNodes",
+            remedy: "Start the DataNodes before the clients that write",
+        },
+    ),
+    (
+        "dfs.webhdfs.user.provider.user.pattern dfs.webhdfs.acl.provider.permission.pattern",
+        Differs {
+            unless: "",
+            problem: "metafs applies no pattern: WebHDFS accepts all names that RPC accepts",
+            remedy: "Keep the keys on DataNodes and clients, which check the names too",
+        },
+    ),
     ("dfs.checksum.type", fixed("CRC32C")),
     ("dfs.storage.default.policy", fixed("HOT")),
     ("dfs.storage.policy.satisfier.mode", fixed("none")),
@@ -239,9 +257,10 @@ pub(super) const RULES: &[(&str, Rule)] = &[
          dfs.namenode.reconstruction.* dfs.namenode.decommission.* dfs.namenode.invalidate.*
          dfs.namenode.*stale.datanode* dfs.namenode.read.* dfs.namenode.top.* dfs.namenode.gc.*
          dfs.namenode.metrics.* dfs.namenode.audit.log.* dfs.namenode.list.* dfs.namenode.quota.*
-         dfs.namenode.snapshot.skip* dfs.namenode.snapshotdiff.listing.limit dfs.namenode.inotify.*
+         dfs.namenode.snapshot.skiplist.*
+         dfs.namenode.snapshotdiff.listing.limit dfs.namenode.inotify.*
          dfs.namenode.lease-recheck-interval-ms dfs.namenode.datanode.registration.*
-         dfs.block.invalidate.limit dfs.block.misreplication.* dfs.content-summary.* dfs.*ls.limit
+         dfs.block.invalidate.limit dfs.block.misreplication.* dfs.content-summary.*
          hadoop.caller.context.* hadoop.prometheus.* hadoop.*.configuration.version",
         NotNeeded("it tunes threads, queues, timers or metrics, of which metafs has its own"),
     ),
