@@ -93,6 +93,8 @@ pub(crate) struct State {
     pub leases: ReportLeases,
     /// The blocks that this leader has added, until a DataNode reports a finalized replica.
     pub unconfirmed: BlockSet,
+    /// The first blocks that this server has added. It has missed no report of them.
+    pub first_added: BlockSet,
     /// The UUIDs of the last DataNodes that were removed because others have taken their places.
     pub replaced: VecDeque<String>,
     /// The full reports that are being processed, with the blocks of incremental reports that came
@@ -125,6 +127,7 @@ impl State {
             leftovers: Leftovers::default(),
             leases: ReportLeases::default(),
             unconfirmed: BlockSet::default(),
+            first_added: BlockSet::default(),
             replaced: VecDeque::new(),
             reports: HashMap::new(),
             last_report: 0,

@@ -34,6 +34,16 @@ pub fn is_corrupt(block: &FileBlock, locations: &[Location]) -> bool {
     !block.is_being_written() && locations.iter().any(|location| location.is_corrupt)
 }
 
+/// Whether a block may lack locations only because this server has just started.
+pub fn is_report_due(backend: &dyn Backend, block: u64) -> bool {
+    // DataNodes have yet to make the copy for a truncation, whatever the age of the server.
+    let is_copy = || {
+        let stored = backend.peek(|view| Ok(view.block_by_id(block)?)).flatten();
+        stored.is_some_and(|stored| stored.block.copy_of().is_some())
+    };
+    backend.datanodes().awaits_first_report(block, Instant::now()) && !is_copy()
+}
+
 /// Makes a client retry that needs a DataNode which this server may not know yet.
 ///
 /// # Errors

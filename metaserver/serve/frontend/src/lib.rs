@@ -35,7 +35,9 @@ pub mod undelete;
 pub mod walk;
 
 pub use backend::{Backend, CommittedView, Freshness, Reach, Space, client_error};
-pub use datanodes::{check_reported, has_datanodes, is_corrupt, locate, storage_type};
+pub use datanodes::{
+    check_reported, has_datanodes, is_corrupt, is_report_due, locate, storage_type,
+};
 pub use favored::FavoredNodes;
 pub use ha::{HaError, HaService};
 pub use host_names::HostNames;

@@ -44,6 +44,8 @@ pub(crate) fn redirect_to_replica(
     block: &FileBlock,
     opened: Option<OpenedFile>,
 ) -> Result<Outcome, WebHdfsError> {
+    // Until DataNodes have copied a block for a truncation, those of its source serve the client.
+    let source = block.copy_of().map(FileBlock::committed);
     let (path, name) = (&call.path, block.block);
     let (datanodes, reads) = (call.backend().datanodes(), call.op != Op::Append);
     if datanodes.is_read_from_store(block, Instant::now())
@@ -55,9 +57,12 @@ pub(crate) fn redirect_to_replica(
             None => {}
         }
     }
-    let mut replicas = metafs_frontend::locate(call.backend().datanodes(), block, Instant::now());
+    let mut replicas =
+        metafs_frontend::locate(datanodes, source.as_ref().unwrap_or(block), Instant::now());
     if replicas.is_empty() {
-        check_reported(call.backend())?;
+        if datanodes.awaits_first_report(name.id, Instant::now()) {
+            check_reported(call.backend())?;
+        }
         let message = format!("No live DataNode has the block {name} of {path}");
         if call.op == Op::Append && datanodes.awaits_holder_of(&name, Instant::now()) {
             return Err(FsError::new(ErrorKind::Retriable, message).into());

@@ -24,6 +24,12 @@ impl Datanodes {
         self.state.read().awaits_reports(now)
     }
 
+    /// Whether the first reports after the start of this server may still bring a block's replicas.
+    pub fn awaits_first_report(&self, id: u64, now: Instant) -> bool {
+        let state = self.state.read();
+        state.awaits_reports(now) && !state.first_added.contains(id)
+    }
+
     /// Whether this leader has added a block, and no DataNode has reported it as finalized since.
     pub fn is_unconfirmed(&self, id: u64) -> bool {
         self.state.read().unconfirmed.contains(id)

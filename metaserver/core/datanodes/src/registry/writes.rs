@@ -9,6 +9,9 @@ use crate::datanode::Datanode;
 use crate::reservations::Purpose;
 use crate::{Location, Registration, placement};
 
+/// So many added blocks are remembered. They matter only until the first reports have arrived.
+const MAX_FIRST_ADDED: u64 = 1 << 20;
+
 impl Datanodes {
     /// Chooses DataNodes for new replicas of a block; see [`placement`]. It reserves no room.
     pub fn choose(&self, request: &placement::Request, now: Instant) -> Vec<Location> {
@@ -35,6 +38,12 @@ impl Datanodes {
     pub fn expect_block(&self, id: u64, targets: &[Target], bytes: u64) {
         let mut state = self.state.write();
         state.unconfirmed.insert(id);
+        // A repeated call may get the block of a former leader, on DataNodes that are unknown here.
+        if state.first_added.len() < MAX_FIRST_ADDED
+            && targets.iter().all(|to| state.datanodes.contains_key(&to.datanode))
+        {
+            state.first_added.insert(id);
+        }
         state.reserve(id, targets, bytes, Purpose::Write);
     }
 

@@ -27,14 +27,12 @@ const FILE_SIZE: usize = 1536;
 #[derive(Default)]
 pub(super) struct Encoded {
     bytes: Vec<u8>,
-    lacks_locations: bool,
+    unlocated: Vec<u64>,
 }
 
 impl Encoded {
     pub(super) fn check(self, call: &Call<'_>, path: &str) -> CallResult {
-        if self.lacks_locations {
-            super::located::check_unlocated(call, path)?;
-        }
+        super::located::check_unlocated(call, path, &self.unlocated)?;
         Ok(self.bytes)
     }
 }
@@ -44,7 +42,7 @@ pub(super) fn of_file(locator: &Locator<'_>, file: &FileBlocks) -> Encoded {
     let (mut bytes, mut blocks) =
         (Vec::with_capacity(file.blocks.len().min(1) * FILE_SIZE), Blocks::new(locator));
     blocks.put_file(&mut Encoder(&mut bytes), 1, file);
-    Encoded { bytes, lacks_locations: blocks.lacks_locations }
+    Encoded { bytes, unlocated: blocks.unlocated }
 }
 
 /// Returns a `GetListingResponseProto`, which is empty if the path does not exist.
@@ -89,7 +87,7 @@ pub(super) fn listing(
     };
     out.number(2, remaining.max(known.saturating_sub(count)) as u64);
     out.end_message(start);
-    Ok(Encoded { bytes, lacks_locations: blocks.lacks_locations })
+    Ok(Encoded { bytes, unlocated: blocks.unlocated })
 }
 
 struct Blocks<'a> {
@@ -97,7 +95,7 @@ struct Blocks<'a> {
     finder: ReplicaFinder<'a>,
     /// The `LocatedBlockProto` that was encoded last.
     block: Vec<u8>,
-    lacks_locations: bool,
+    unlocated: Vec<u64>,
 }
 
 impl<'a> Blocks<'a> {
@@ -108,7 +106,7 @@ impl<'a> Blocks<'a> {
             now: locator.now,
             encode: |datanode| datanode_info(datanode).encode_to_vec(),
         };
-        Self { locator, finder, block: Vec::new(), lacks_locations: false }
+        Self { locator, finder, block: Vec::new(), unlocated: Vec::new() }
     }
 
     /// Appends an entry of a listing. Returns the number of replicas that it should have.
@@ -142,7 +140,9 @@ impl<'a> Blocks<'a> {
         let start = out.begin_message(field);
         out.number(1, file.length);
         for block in &file.blocks {
-            self.lacks_locations |= !self.encode_block(file, block);
+            if !self.encode_block(file, block) {
+                self.unlocated.push(block.1.block.id);
+            }
             out.bytes(2, &self.block);
         }
         out.number(3, file.under_construction.into());

@@ -136,19 +136,23 @@ pub(super) fn check_locations<'b>(
     path: &str,
     files: impl IntoIterator<Item = &'b LocatedBlocksProto>,
 ) -> Result<(), RpcError> {
-    let mut blocks = files.into_iter().flat_map(|file| &file.blocks);
-    if blocks.all(|block| !block.locs.is_empty()) { Ok(()) } else { check_unlocated(call, path) }
+    let blocks = files.into_iter().flat_map(|file| &file.blocks);
+    let unlocated = blocks.filter(|block| block.locs.is_empty()).map(|block| block.b.block_id);
+    check_unlocated(call, path, &Vec::from_iter(unlocated))
 }
 
-/// Like [`check_locations`], for a response in which a block has no location.
-pub(super) fn check_unlocated(call: &Call<'_>, path: &str) -> Result<(), RpcError> {
+/// Like [`check_locations`], with the ids of the blocks that have no location.
+pub(super) fn check_unlocated(call: &Call<'_>, path: &str, blocks: &[u64]) -> Result<(), RpcError> {
+    if blocks.is_empty() {
+        return Ok(());
+    }
     if call.backend().ha_state() == Role::Observer {
         return Err(RpcError::application(
             "org.apache.hadoop.ipc.ObserverRetryOnActiveException",
             format!("Zero blocklocations for {path}"),
         ));
     }
-    if call.backend().datanodes().awaits_reports(Instant::now()) {
+    if blocks.iter().any(|block| metafs_frontend::is_report_due(call.backend(), *block)) {
         let message = format!("The DataNodes have not reported the blocks of {path} yet; retry");
         return Err(FsError::new(ErrorKind::Retriable, message).into());
     }

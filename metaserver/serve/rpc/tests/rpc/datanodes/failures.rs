@@ -100,3 +100,12 @@ fn a_writer_that_has_lost_its_lease_is_told_so_although_no_block_is_reported() {
     };
     assert_eq!(writer.client.call("complete", &complete).exception().0, "LeaseExpiredException");
 }
+
+#[test]
+fn a_started_server_awaits_no_report_of_a_lost_block_that_it_has_added() {
+    let server = start();
+    let mut datanode = Datanode::start(&server, "a");
+    let block = write_file(&server, &mut datanode, "/f", 5);
+    datanode.report(&block, BlockStatus::Deleted);
+    assert!(locations(&mut Client::new(&server, "hdfs"), "/f", 0, 5).blocks[0].locs.is_empty());
+}
