@@ -58,6 +58,10 @@ pub const APPEND_NEW_BLOCK: Feature =
 /// [`crate::command::BlockOp::GiveUp`].
 pub const GIVE_UP_BLOCK: Feature = Feature { format: Format::V5, name: "Giving up a block" };
 
+/// The quota of names of `/` can be cleared.
+pub const CLEARED_ROOT_QUOTA: Feature =
+    Feature { format: Format::V6, name: "Clearing the quota of the root" };
+
 /// The field and the operations of [`crate::losses`].
 pub const LOSSES: Feature = Feature { format: Format::V6, name: "An accepted loss" };
 

@@ -5,7 +5,7 @@
 use crate::batch::{Actor, Batch};
 use crate::command::QuotaChange;
 use crate::error::{ErrorKind, Failure, RowsError};
-use crate::features::RESERVED_SPACE;
+use crate::features::{CLEARED_ROOT_QUOTA, RESERVED_SPACE};
 use crate::inode::{FileBody, ROOT};
 use crate::ops::fail;
 use crate::path::resolve::resolve_path;
@@ -37,12 +37,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         space: QuotaChange,
     ) -> Result<Reply, Failure> {
         let id = self.quota_directory(actor, path, &[namespace, space])?;
-        if id == ROOT && namespace == QuotaChange::Clear {
+        if id == ROOT
+            && namespace == QuotaChange::Clear
+            && !self.state.format.has(CLEARED_ROOT_QUOTA)
+        {
             let message = "Cannot clear namespace quota on root.".into();
             return fail(ErrorKind::IllegalArgument, message);
         }
         let directory = self.overlay.edit(id)?.directory_mut()?;
-        directory.quota = namespace.apply(directory.quota);
+        directory.quota = match namespace {
+            QuotaChange::Clear if id == ROOT => Some(MAX_QUOTA),
+            change => change.apply(directory.quota),
+        };
         directory.space_quota = space.apply(directory.space_quota);
         Ok(Reply::Done)
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::blocks::scan::scan_while;
 use crate::blocks::{Block, BlockOwner, FileBlock, FileBlocks};
 use crate::caller::Caller;
-use crate::error::{Failure, RowsError};
+use crate::error::{ErrorKind, Failure, RowsError};
 use crate::inode::{Inode, ROOT};
 use crate::path::resolve::{Committed, ResolvedPath};
 use crate::permission::access::Access;
@@ -146,7 +146,11 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         after: &str,
         limit: usize,
     ) -> Result<Vec<ListedSnapshot>, Failure> {
-        let root = self.readable_root(caller, path)?;
+        let root = match self.readable_root(caller, path) {
+            // The root has an empty list until snapshots are allowed.
+            Err(Failure::Fs(error)) if error.kind == ErrorKind::Snapshot && path == "/" => ROOT,
+            found => found?,
+        };
         let describe = |(snapshot, top): (Snapshot, Arc<Inode>)| {
             let lost: Lost = read_row(self.rows, &lost(snapshot.id, root))?.unwrap_or_default();
             let status = FileStatus::of(&top, &snapshot.name);

@@ -52,6 +52,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// # Errors
     /// FileNotFound for an unknown inode id.
     pub fn real_path<'p>(&self, given: &'p str) -> Result<Cow<'p, str>, Failure> {
-        reserved::real_path(&mut Committed(self.rows), given)
+        let real = reserved::real_path(&mut Committed(self.rows), given)?;
+        // `/.reserved` does not contain itself.
+        Ok(if real == reserved::TOP { Cow::Borrowed(given) } else { real })
     }
 }

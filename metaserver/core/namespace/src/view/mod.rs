@@ -29,6 +29,7 @@ use crate::permission::{self, Checks, Subject, check_access, is_allowed};
 use crate::reply::{Content, FileStatus, Totals};
 use crate::rows::Rows;
 use crate::settings::{Settings, TablestoreMode};
+use crate::snapshots::DOT_SNAPSHOT;
 use crate::state::State;
 use crate::xattr::{self, XAttrName};
 
@@ -251,7 +252,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         let effective = self.effective_caller(caller)?;
         lookup_path(tree, &real)
             .and_then(|mut resolved| {
-                if resolved.leads_to_snapshots() {
+                // As in HDFS, the root has its `.snapshot` before snapshots are allowed.
+                if resolved.leads_to_snapshots() || resolved.names.first() == Some(&DOT_SNAPSHOT) {
                     self.enter_snapshot(&mut resolved)?;
                 }
                 check_access(&effective, &resolved, Checks::default())?;

@@ -302,3 +302,25 @@ fn names_of_xattrs_and_policies_need_the_permission_to_read() {
     assert!(error("/d/f/x").starts_with("AccessControlException"));
     assert!(error("/d/x").starts_with("FileNotFoundException"));
 }
+
+#[test]
+fn from_format_6_on_the_quota_of_the_root_can_be_cleared() {
+    let mut fs = Fs::formed(Some(metafs_namespace::Format::V6), Settings::default());
+    let of_root =
+        |fs: &Fs| fs.view().find(&fs.hdfs(), "/").unwrap().unwrap().directory().unwrap().quota;
+    let default = of_root(&fs);
+    fs.must(quota("/", QuotaChange::Set(1), QuotaChange::Keep));
+    fs.must(quota("/", QuotaChange::Clear, QuotaChange::Keep));
+    assert_eq!(of_root(&fs), default);
+}
+
+#[test]
+fn the_root_always_has_a_list_of_snapshots_and_no_reserved_path_leads_to_reserved() {
+    let fs = Fs::new();
+    let list = |path| fs.view().list(&fs.hdfs(), path, None, 10).unwrap();
+    assert!(fs.status("/.snapshot").is_some() && fs.status("/.snapshot/s").is_none());
+    assert!(list("/.snapshot").unwrap().entries.is_empty());
+    assert!(fs.view().snapshots(&fs.hdfs(), "/", "", 10).unwrap().is_empty());
+    assert!(fs.status("/.reserved").is_some() && fs.status("/.reserved/raw/.reserved").is_none());
+    assert!(list("/.reserved/raw/.reserved").is_none());
+}
