@@ -44,6 +44,10 @@ pub const RESERVED_PATHS: Feature = Feature { format: Format::V4, name: "A reser
 pub const ROLLING_UPGRADE: Feature =
     Feature { format: Format::V4, name: "A rolling upgrade of DataNodes" };
 
+/// A rolling upgrade can start in an administrator's safe mode, and ends it, as in HDFS without HA.
+pub const UPGRADE_IN_SAFE_MODE: Feature =
+    Feature { format: Format::V6, name: "A rolling upgrade in safe mode" };
+
 /// Delegation tokens, and the keys of all tokens; see [`crate::tokens`].
 pub const TOKENS: Feature = Feature { format: Format::V4, name: "Authentication with tokens" };
 

@@ -1,10 +1,11 @@
 //! Rejects the mutations of clients. Safe mode has the messages of HDFS, which scripts match.
 
-use super::Action;
+use super::{Action, Restriction};
 use crate::acl::AclChange;
 use crate::batch::Batch;
 use crate::command::Mutation;
 use crate::error::Failure;
+use crate::features::UPGRADE_IN_SAFE_MODE;
 use crate::rows::Rows;
 use crate::snapshots::SnapshotOp;
 
@@ -13,6 +14,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         for cause in self.restrictions()?.rejecting(Action::Write).iter() {
             if !cause.is_safe_mode() {
                 return Err(cause.error(Action::Write).into());
+            }
+            if cause == Restriction::SafeMode
+                && matches!(mutation, Mutation::SetRollingUpgrade { in_progress: true })
+                && self.state.format.has(UPGRADE_IN_SAFE_MODE)
+            {
+                continue;
             }
             if let Some((action, path)) = rejected_action(mutation) {
                 return Err(cause.safe_mode_error(format_args!("Cannot {action}{path}")).into());

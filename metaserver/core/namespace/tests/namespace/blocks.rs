@@ -591,3 +591,19 @@ fn safe_mode_names_the_rejected_operation_and_lets_clients_renew_leases() {
     fs.must(Mutation::RenewLease { holder: "c".into() });
     assert_eq!(["c", "idle"].map(|holder| fs.view().has_lease(holder).unwrap()), [true, false]);
 }
+
+#[test]
+fn from_format_6_on_the_start_of_a_rolling_upgrade_ends_safe_mode() {
+    for (format, expected) in [(Format::V5, Some(ErrorKind::SafeMode)), (Format::V6, None)] {
+        let mut fs = with_pool();
+        fs.apply(Op::RaiseFormat(format)).unwrap();
+        fs.apply(Op::Blocks(BlockOp::SetSafeMode(true))).unwrap();
+        let start = Mutation::SetRollingUpgrade { in_progress: true };
+        let denied = fs.as_user("ann", start.clone()).unwrap_err().kind;
+        assert_eq!(denied, expected.unwrap_or(ErrorKind::AccessControl));
+        assert_eq!(fs.mutate(mkdirs("/d")).unwrap_err().kind, ErrorKind::SafeMode);
+        for mutation in [start, mkdirs("/d")] {
+            assert_eq!(fs.mutate(mutation).err().map(|error| error.kind), expected);
+        }
+    }
+}

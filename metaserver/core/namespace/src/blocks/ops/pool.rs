@@ -92,6 +92,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if self.overlay.raw(key)?.is_some() != in_progress {
             let started = keys::encode(&self.now().unsigned_abs())?;
             self.overlay.set_raw(key, in_progress.then_some(started))?;
+            // Only a start gets here in safe mode, and only from format 6 on.
+            if self.overlay.raw(keys::SAFE_MODE_KEY)?.is_some() {
+                self.overlay.set_raw(keys::SAFE_MODE_KEY, None)?;
+            }
         }
         Ok(Reply::Done)
     }
