@@ -22,6 +22,10 @@ pub const SHORTER_COMMIT: Feature = Feature { format: Format::V4, name: "A short
 pub const LENGTH_AFTER_CUT: Feature =
     Feature { format: Format::V4, name: "The length during a truncation" };
 
+/// A second truncation during the first one fails with `AlreadyBeingCreated`.
+pub const BUSY_TRUNCATE: Feature =
+    Feature { format: Format::V6, name: "The error of a second truncation" };
+
 /// Block ids and generation stamps pass a floor from the clock; see [`crate::blocks::block_ids`].
 pub const BLOCK_FLOOR: Feature = Feature { format: Format::V4, name: "The floor of block ids" };
 

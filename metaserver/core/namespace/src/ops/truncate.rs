@@ -9,7 +9,7 @@ use crate::batch::{Actor, Batch};
 use crate::blocks::FileBlock;
 use crate::error::{ErrorKind, Failure};
 use crate::events::Event;
-use crate::features::{LENGTH_AFTER_CUT, TRUNCATE_QUOTA};
+use crate::features::{BUSY_TRUNCATE, LENGTH_AFTER_CUT, TRUNCATE_QUOTA};
 use crate::inode::layout::Layout;
 use crate::path::resolve::resolve_path;
 use crate::permission::access::Access;
@@ -32,13 +32,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let present = inode.file().map_or(0, |file| file.length);
         let last = self.last_block(inode)?.filter(FileBlock::is_being_written);
         let waits = self.state.format.has(LENGTH_AFTER_CUT);
-        if last.and_then(|last| last.recovery).is_some_and(|recovery| recovery.truncates)
-            && length == if waits { self.length_of_blocks(inode)? } else { present }
-        {
-            // The same truncation is in progress.
-            return Ok(Reply::Bool(false));
-        }
         let user = &actor.caller.user;
+        if last.and_then(|last| last.recovery).is_some_and(|recovery| recovery.truncates) {
+            if length == if waits { self.length_of_blocks(inode)? } else { present } {
+                // The same truncation is in progress.
+                return Ok(Reply::Bool(false));
+            }
+            if self.state.format.has(BUSY_TRUNCATE) {
+                let message = format!(
+                    "Failed to TRUNCATE_FILE {path} for {user} because {path} is being truncated."
+                );
+                return fail(ErrorKind::AlreadyBeingCreated, message);
+            }
+        }
         let former_holder = self.check_open(OpenAttempt::Truncate, path, inode, user)?;
         if length > present {
             return fail(

@@ -43,7 +43,10 @@ pub fn normalize(given: impl AsRef<str> + Into<String>) -> Result<String, FsErro
     if is_too_long(path) {
         return Err(too_long(""));
     }
-    if !path.starts_with('/') || path.contains('\0') {
+    if !path.starts_with('/') {
+        return Err(invalid(&format!("{path}: Absolute path required")));
+    }
+    if path.contains('\0') {
         return Err(invalid(path));
     }
     if !path.ends_with('/') && !path.as_bytes().windows(2).any(|pair| pair == b"//") {

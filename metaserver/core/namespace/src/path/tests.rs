@@ -26,7 +26,8 @@ fn invalid_paths_fail_with_the_messages_of_hdfs() {
     for sent in ["", "a", "a/b", "/a\0b"] {
         let error = normalize(sent).unwrap_err();
         assert_eq!(error.kind, ErrorKind::InvalidPath);
-        assert_eq!(error.message, format!("Invalid path name {sent}"));
+        let reason = if sent.starts_with('/') { "" } else { ": Absolute path required" };
+        assert_eq!(error.message, format!("Invalid path name {sent}{reason}"));
     }
     for sent in ["", "a", "/.", "/..", "/a/./b", "/a/../b", "/a:b", "/a/..", "//a", "/a//b"] {
         let error = normalize_file(sent).unwrap_err();

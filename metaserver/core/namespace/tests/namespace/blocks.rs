@@ -198,7 +198,11 @@ fn clients_continue_with_another_pipeline_and_a_new_generation_stamp() {
     let first = added(fs.must(add(inode, None))).block;
     fs.must(sync(inode, 40));
     let stamp = |holder: &str, block| Mutation::NewGenerationStamp { holder: holder.into(), block };
-    assert_error(fs.mutate(stamp("c", 7)), ErrorKind::Io, "blk_7 does not exist.");
+    assert_error(
+        fs.mutate(stamp("c", 7)),
+        ErrorKind::Io,
+        "blk_7 does not exist or it is not under construction.",
+    );
     assert_error(
         fs.mutate(stamp("x", first.id)),
         ErrorKind::LeaseExpired,
@@ -606,4 +610,15 @@ fn from_format_6_on_the_start_of_a_rolling_upgrade_ends_safe_mode() {
             assert_eq!(fs.mutate(mutation).err().map(|error| error.kind), expected);
         }
     }
+}
+
+#[test]
+fn from_format_6_on_a_second_truncation_is_told_of_the_first() {
+    let mut fs = with_pool();
+    fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
+    write(&mut fs, "/f", &[100]);
+    let truncate = |length| Mutation::Truncate { path: "/f".into(), length };
+    fs.must(truncate(50));
+    let message = "Failed to TRUNCATE_FILE /f for hdfs because /f is being truncated.";
+    assert_error(fs.mutate(truncate(40)), ErrorKind::AlreadyBeingCreated, message);
 }

@@ -19,6 +19,7 @@ use crate::features::{CUT_BACK, SHORTER_COMMIT};
 use crate::inode::{FileBody, Inode};
 use crate::keys;
 use crate::ops::{fail, ids};
+use crate::path::resolve::Tree as _;
 use crate::quota::usage::{Delta, verify_quota, verify_total};
 use crate::reply::Reply;
 use crate::rows::Rows;
@@ -167,7 +168,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Finds the file of a block that `holder` writes (`checkUCBlock`).
     fn file_of_block(&mut self, block: u64, holder: &str) -> Result<WrittenFile, Failure> {
-        let id = self.block_owner(block)?.file;
+        let Some(BlockOwner { file: id, .. }) = self.row(&keys::block_owner(block))? else {
+            let message = format!("blk_{block} does not exist or it is not under construction.");
+            return fail(ErrorKind::Io, message);
+        };
         let Some(ancestors) = self.find_ancestors(id)? else {
             let message = format!(
                 "The file blk_{block} belonged to does not exist or it is not under construction."

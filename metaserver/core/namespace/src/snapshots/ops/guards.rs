@@ -41,6 +41,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if top.snapshots.roots() == 0 || !above.iter().any(|inode| inode.is_snapshottable()) {
             return Ok(());
         }
+        let dst = path::parent(dst).unwrap_or(dst);
         refuse(format!(
             "Unable to {action} because {src} has snapshottable descendant directories and {dst} \
              is a descent of a snapshottable directory, and HDFS does not support nested \
