@@ -11,8 +11,8 @@ use super::Datanodes;
 use crate::rules::{self, Condition, Holder};
 use crate::state::block;
 use crate::{
-    BlockHealth, BlockLoad, BlockRisks, BlocksStatus, Registration, Replica, ReplicaState,
-    StorageKind, placement,
+    BlockHealth, BlockLoad, BlockRisks, BlocksStatus, Location, Registration, Replica,
+    ReplicaState, StorageKind, placement,
 };
 
 /// Limit of steps of a scan for a sample. They cover about four million blocks.
@@ -49,6 +49,24 @@ impl Datanodes {
     pub fn health(&self, block: &Block, replication: u16, now: Instant) -> BlockHealth {
         let state = self.state.read();
         rules::health(block, replication, &state.holders(block.id, now), state.has_racks(now))
+    }
+
+    /// Returns the replicas of a block on live DataNodes, corrupt ones too. Each comes with whether
+    /// it is in excess of `replication`.
+    pub fn all_replicas(
+        &self,
+        stored: &FileBlock,
+        replication: usize,
+        now: Instant,
+    ) -> Vec<(Location, bool)> {
+        let (state, block) = (self.state.read(), &stored.block);
+        let holders = state.holders(block.id, now);
+        let excess = rules::excess(block, replication, stored.tier, &holders);
+        let describe = |holder: &Holder| {
+            let is_corrupt = holder.condition(block) == Condition::Corrupt;
+            Some((Location { is_corrupt, ..state.locate(holder, now)? }, excess.contains(&holder)))
+        };
+        holders.iter().filter(|holder| holder.rank(block).is_some()).filter_map(describe).collect()
     }
 
     /// Whether a live DataNode has a good replica of a block, so that an append can continue it.

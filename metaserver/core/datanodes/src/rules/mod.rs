@@ -312,6 +312,23 @@ pub(crate) fn surplus<'a>(
     Surplus { delete, keep, is_postponed }
 }
 
+/// The replicas that are being deleted, and those that [`surplus`] will choose once all are safe.
+/// Only reports use this.
+pub(crate) fn excess<'a>(
+    block: &Block,
+    replication: usize,
+    policy: StoragePolicy,
+    holders: &'a [Holder],
+) -> Vec<&'a Holder> {
+    let replication = replication.max(1);
+    let mut keep = Vec::from_iter(holders.iter().filter(|holder| holder.counts(block)));
+    let mut excess = Vec::from_iter(holders.iter().filter(|holder| holder.is_deleting));
+    while keep.len() > replication {
+        excess.push(keep.remove(least_useful(&keep, replication, policy)));
+    }
+    excess
+}
+
 /// Returns the position of the replica to delete, of several good ones.
 ///
 /// A move counts before the type. The Mover would repeat its work for ever if the block's row had

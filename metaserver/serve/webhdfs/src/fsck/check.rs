@@ -31,7 +31,7 @@ pub(super) struct Fsck {
     pub(super) options: Options,
 }
 
-pub(super) fn require_superuser(caller: &Caller, settings: &Settings) -> Result<(), FsError> {
+fn require_superuser(caller: &Caller, settings: &Settings) -> Result<(), FsError> {
     if caller.superuser || !settings.permissions_enabled {
         return Ok(());
     }
@@ -50,6 +50,11 @@ impl Fsck {
             Ok(()) => out.finish("").await,
             Err(FsError { kind: ErrorKind::FileNotFound, message }) => {
                 out.finish(&format!("\n\n{message}\n")).await;
+            }
+            // Clients know this message. Old ones do not, but stop at a cookie that is no number.
+            Err(FsError { message, .. }) if denied && self.options.mode == Mode::ListCorrupt => {
+                let end = format!("{message}\nCookie:\tnone\n\nFsck on path '{path}' FAILED\n");
+                out.finish(&end).await;
             }
             // After any other last line, the client would ask for more files without end.
             Err(error) if self.options.mode == Mode::ListCorrupt => out.abort(error).await,
@@ -259,6 +264,7 @@ impl Fsck {
 
     /// Lists all lost blocks in one response. HDFS needs a request for each page.
     async fn list_corrupt(&self, out: &mut Output) -> Result<(), FsError> {
+        require_superuser(&self.caller, &self.settings)?;
         let path = &self.options.path;
         let mut lost =
             LostBlocks::new(&*self.backend, Walk::new(path), self.options.snapshots).await;
@@ -289,9 +295,17 @@ impl Fsck {
             Ok(is_kept.then(|| ("a deleted file that is kept for undelete".to_owned(), stored)))
         };
         Ok(match self.backend.query(Freshness::Linearizable, find).await? {
-            Some((path, stored)) => self
-                .check_block(&stored.block, stored.replication)
-                .details(&path, &self.replicas(&stored.block)),
+            Some((path, stored)) => {
+                let checked = self.check_block(&stored.block, stored.replication);
+                let (known, now) = (self.backend.datanodes(), Instant::now());
+                let replicas = match checked.is_in_progress {
+                    true => {
+                        self.replicas(&stored.block).into_iter().map(|at| (at, false)).collect()
+                    }
+                    false => known.all_replicas(&stored.block, checked.replication, now),
+                };
+                checked.details(&path, &replicas)
+            }
             None => format!("Block {name} does not exist\n"),
         })
     }

@@ -26,8 +26,8 @@ use crate::error::WebHdfsError;
 use crate::params::Params;
 use crate::request::Answer;
 use crate::server::WebHdfsServer;
-use check::{Fsck, require_superuser};
-use options::{Mode, Options};
+use check::Fsck;
+use options::Options;
 use output::Output;
 
 /// Memory for one step, which may end with a file that has the maximum number of blocks.
@@ -56,15 +56,6 @@ pub(crate) async fn start(
     let caller =
         groups::caller(backend.groups(), backend.security(), &settings, &identity.user).await;
     let is_audited = settings.audit_log && audit::enabled();
-    if options.mode == Mode::ListCorrupt {
-        // The client would take an error in the report for the name of a file.
-        require_superuser(&caller, &settings).inspect_err(|_| {
-            if is_audited {
-                let entry = audit::Entry::of(&identity, ip, "fsck", "webhdfs");
-                audit::log(&audit::Entry { allowed: false, src: &options.path, ..entry });
-            }
-        })?;
-    }
     let mut reservation = client.reservation();
     if !reservation.resize_within(MEMORY, server.limits.memory_timeout).await {
         return Err(WebHdfsError::no_memory());

@@ -3,7 +3,7 @@
 //! The texts are those of HDFS (`NamenodeFsck`), because scripts search for them.
 
 use metafs_datanodes::losses::Obstacle;
-use metafs_datanodes::{BlockHealth, DatanodeInfo, Location};
+use metafs_datanodes::{AdminState, BlockHealth, DatanodeInfo, Location, STALE_AFTER};
 use metafs_frontend::walk::Entry;
 use metafs_namespace::blocks::{Block, FileBlock};
 
@@ -103,26 +103,88 @@ impl CheckedBlock<'_> {
             true => format!("  [{}]", replicas.iter().map(place).collect::<Vec<_>>().join(", ")),
             false => String::new(),
         };
-        format!("{index}. {pool}:{block} len={} {state}{places}\n", block.length)
+        let heading = if self.is_in_progress { "Under Construction Block:\n" } else { "" };
+        format!("{heading}{index}. {pool}:{block} len={} {state}{places}\n", block.length)
     }
 
     /// Returns the lines for `-blockId`. The last one decides the client's exit status.
-    pub(super) fn details(&self, path: &str, replicas: &[Location]) -> String {
-        let (id, health) = (self.stored.block.id, &self.health);
-        let mut text = format!(
-            "Block Id: blk_{id}\nBlock belongs to: {path}\nNo. of Expected Replica: {}\n\
-             No. of live Replica: {}\nNo. of decommissioning Replica: {}\n\
-             No. of corrupted Replica: {}\n",
-            self.replication, health.in_service, health.leaving, health.corrupt
+    ///
+    /// Each replica comes with whether it is in excess.
+    pub(super) fn details(&self, path: &str, replicas: &[(Location, bool)]) -> String {
+        use ReplicaStatus::*;
+        let (id, expected) = (self.stored.block.id, self.replication);
+        let mut replicas = Vec::from_iter(
+            replicas
+                .iter()
+                .map(|(at, is_excess)| (ReplicaStatus::of(at, *is_excess), &at.datanode)),
         );
-        if self.is_lost() || self.state() == State::Accepted {
-            return text + &format!("Block blk_{id} has no good replica, and is CORRUPT\n");
+        replicas.sort_by_key(|(status, _)| *status);
+        let mut text = format!(
+            "Block Id: blk_{id}\nBlock belongs to: {path}\nNo. of Expected Replica: {expected}\n"
+        );
+        for (name, counted) in [
+            ("live", &[Healthy, Stale][..]),
+            ("excess", &[Excess]),
+            ("stale", &[Stale]),
+            ("decommissioned", &[Decommissioned]),
+            ("decommissioning", &[Decommissioning]),
+            ("entering maintenance", &[EnteringMaintenance]),
+            ("in maintenance", &[InMaintenance]),
+            ("corrupted", &[Corrupt]),
+        ] {
+            let count = replicas.iter().filter(|(status, _)| counted.contains(status)).count();
+            text += &format!("No. of {name} Replica: {count}\n");
         }
-        for Location { datanode, .. } in replicas {
-            let (host, rack) = (&datanode.registration.host_name, &datanode.rack);
-            text += &format!("Block replica on datanode/rack: {host}{rack} is HEALTHY\n");
+        for (status, datanode) in replicas {
+            let (host, rack, word) =
+                (&datanode.registration.host_name, &datanode.rack, status.word());
+            text += &format!("Block replica on datanode/rack: {host}{rack} is {word}\n");
+        }
+        if self.is_lost() || self.state() == State::Accepted {
+            text += &format!("Block blk_{id} has no good replica, and is CORRUPT\n");
         }
         text
+    }
+}
+
+/// The best replica is listed last, so that it decides the client's exit status.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum ReplicaStatus {
+    Corrupt,
+    Decommissioned,
+    InMaintenance,
+    Stale,
+    Decommissioning,
+    EnteringMaintenance,
+    Excess,
+    Healthy,
+}
+
+impl ReplicaStatus {
+    fn of(Location { datanode, is_corrupt, .. }: &Location, is_excess: bool) -> Self {
+        match datanode.admin_state {
+            _ if *is_corrupt => Self::Corrupt,
+            AdminState::Decommissioned => Self::Decommissioned,
+            AdminState::Decommissioning => Self::Decommissioning,
+            AdminState::InMaintenance => Self::InMaintenance,
+            AdminState::EnteringMaintenance => Self::EnteringMaintenance,
+            _ if u128::from(datanode.silent_ms) >= STALE_AFTER.as_millis() => Self::Stale,
+            _ if is_excess => Self::Excess,
+            _ => Self::Healthy,
+        }
+    }
+
+    fn word(self) -> &'static str {
+        match self {
+            Self::Corrupt => "CORRUPT",
+            Self::Decommissioned => "DECOMMISSIONED",
+            Self::InMaintenance => "IN MAINTENANCE",
+            Self::Stale => "STALE",
+            Self::Decommissioning => "DECOMMISSIONING",
+            Self::EnteringMaintenance => "ENTERING MAINTENANCE",
+            Self::Excess => "EXCESS",
+            Self::Healthy => "HEALTHY",
+        }
     }
 }
 

@@ -316,6 +316,9 @@ fn fsck_shows_files_blocks_and_their_problems() {
         "is HEALTHY",
     );
     fsck(&server, "blockId=blk_1073741827", &[], "is CORRUPT");
+    server.put("/d/f?op=SETREPLICATION&replication=1").expect(200);
+    let parts = ["live Replica: 1\n", "excess Replica: 1\n", "is EXCESS\n"];
+    fsck(&server, "blockId=blk_1073741825", &parts, "is HEALTHY");
 }
 
 #[test]
@@ -327,7 +330,7 @@ fn fsck_checks_permissions() {
     for query in ["path=/", "path=/f", "blockId=blk_1073741825"] {
         fsck(&server, &format!("ugi=mallory&{query}"), &["denied"], "FAILED");
     }
-    server.send("GET", "/fsck?ugi=joe&listcorruptfileblocks=1", "", b"").expect(403);
+    fsck(&server, "ugi=joe&listcorruptfileblocks=1", &["\nAccess denied for user joe"], "FAILED");
     server.send("GET", "/fsck?ugi=hdfs&delete=1", "user-agent: Mozilla/5\r\n", b"").expect(400);
 }
 

@@ -115,7 +115,10 @@ fn every_operation_with_wrong_credentials_is_refused_and_audited_and_changes_not
             assert_eq!(log.matches("allowed=false").count(), 1, "{op} {query} {headers}");
         }
     }
-    server.send("GET", "/fsck?listcorruptfileblocks=1", &account("intruder"), b"").expect(403);
+    let report = server.send("GET", "/fsck?listcorruptfileblocks=1", &account("intruder"), b"");
+    assert!(
+        report.text().contains("\nAccess denied for user") && report.text().ends_with("FAILED\n")
+    );
     assert!(LOG.lock().unwrap().contains("allowed=false"));
     assert_eq!(state(), before);
     server.get(&format!("/?op=LISTSTATUS&delegation={valid}")).expect(200);
