@@ -36,6 +36,7 @@ mod external;
 mod file_rights;
 mod go_client;
 mod ha_protocol;
+mod java_names;
 mod limits;
 mod listener;
 mod method_table;

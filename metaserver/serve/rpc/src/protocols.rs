@@ -1,6 +1,7 @@
 //! The protocols that the server offers, and `ProtocolMetaInfoPB`, with which clients ask for them.
 
 use crate::call::{Call, CallResult, Method, decode, encode};
+use crate::java_names::{fingerprint, is_name_of};
 use crate::method_table::method_table;
 use crate::proto::common::{
     GetProtocolSignatureRequestProto, GetProtocolSignatureResponseProto,
@@ -98,10 +99,14 @@ method_table! {
 /// Java's name of the only RPC kind that the server offers.
 const PROTOCOL_BUFFER: &str = "RPC_PROTOCOL_BUFFER";
 
+fn find_asked(asked: &str) -> Option<(Protocol, &'static str)> {
+    Protocol::ALL.iter().copied().find(|(_, name)| is_name_of(asked, name))
+}
+
 /// Returns the version of a protocol. Clients ask for it before they use newer methods.
 async fn protocol_versions(_call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetProtocolVersionsRequestProto { protocol } = decode(request)?;
-    let version = Protocol::find(&protocol).map(|_| ProtocolVersionProto {
+    let version = find_asked(&protocol).map(|_| ProtocolVersionProto {
         rpc_kind: PROTOCOL_BUFFER.to_owned(),
         versions: vec![Protocol::VERSION],
     });
@@ -109,15 +114,14 @@ async fn protocol_versions(_call: &mut Call<'_>, request: &[u8]) -> CallResult {
     encode(&GetProtocolVersionsResponseProto { protocol_versions })
 }
 
-/// Returns the signature of a protocol, without its methods.
-///
-/// Hadoop returns hashes of the Java methods here. For a client, a missing hash means that the
-/// method is not supported.
+/// Returns the hashes of a protocol's methods, in which `isMethodSupported` of a client searches.
 async fn protocol_signature(_call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let GetProtocolSignatureRequestProto { protocol, rpc_kind } = decode(request)?;
-    let signature = Protocol::find(&protocol)
-        .filter(|_| rpc_kind == PROTOCOL_BUFFER)
-        .map(|_| ProtocolSignatureProto { version: Protocol::VERSION, methods: Vec::new() });
+    let signature =
+        find_asked(&protocol).filter(|_| rpc_kind == PROTOCOL_BUFFER).map(|(protocol, name)| {
+            let methods = protocol.methods().iter().map(|method| fingerprint(name, method.name));
+            ProtocolSignatureProto { version: Protocol::VERSION, methods: methods.collect() }
+        });
     let protocol_signature = signature.into_iter().collect();
     encode(&GetProtocolSignatureResponseProto { protocol_signature })
 }
