@@ -26,6 +26,10 @@ pub const LENGTH_AFTER_CUT: Feature =
 pub const BUSY_TRUNCATE: Feature =
     Feature { format: Format::V6, name: "The error of a second truncation" };
 
+/// The copy for a truncation uses up one generation stamp, as in HDFS: that of its recovery.
+pub const ONE_STAMP_FOR_COPY: Feature =
+    Feature { format: Format::V6, name: "The generation stamp of a copy" };
+
 /// Block ids and generation stamps pass a floor from the clock; see [`crate::blocks::block_ids`].
 pub const BLOCK_FLOOR: Feature = Feature { format: Format::V4, name: "The floor of block ids" };
 

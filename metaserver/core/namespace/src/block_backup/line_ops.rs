@@ -92,7 +92,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     /// The last stamp before a restore, an import, or one of the jumps that `counts`.
-    fn last_foreign_stamp(&mut self, counts: fn(&Jump) -> bool) -> Result<u64, RowsError> {
+    pub(crate) fn last_foreign_stamp(
+        &mut self,
+        counts: fn(&Jump) -> bool,
+    ) -> Result<u64, RowsError> {
         let inherited = Eras::new(self.row(ERAS_KEY)?.unwrap_or_default(), None).inherited_stamp();
         let jumps: Vec<Jump> = self.row(JUMPS_KEY)?.unwrap_or_default();
         Ok(inherited.max(jumps.into_iter().rfind(counts).map_or(0, |jump| jump.to.stamp)))

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::batch::Batch;
 use crate::blocks::{Block, BlockOwner, FileBlock, RECOVERY_HOLDER, Recovery};
 use crate::error::{Failure, RowsError};
+use crate::features::ONE_STAMP_FOR_COPY;
 use crate::keys::{self, table};
 use crate::path::resolve::Tree as _;
 use crate::rows::Rows;
@@ -123,7 +124,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Replaces a block of a file by a new one, which DataNodes will copy from it.
     pub(crate) fn start_copy(&mut self, file: u64, index: u32) -> Result<(), Failure> {
-        let pool = self.block_pool()?;
+        let mut pool = self.block_pool()?;
+        // No replica gets this first stamp. It only must not pass for one of another history.
+        if self.state.format.has(ONE_STAMP_FOR_COPY)
+            && pool.last_generation_stamp > self.last_foreign_stamp(|_| true)?
+        {
+            pool.last_block = pool.last_block.saturating_add(1);
+            self.set_block_pool(&pool)?;
+            let (id, generation_stamp) = (pool.last_block, pool.last_generation_stamp);
+            return self.start_copy_as(file, index, Block { id, generation_stamp, length: 0 });
+        }
         let block = self.next_block(pool)?;
         self.start_copy_as(file, index, block)
     }

@@ -20,6 +20,20 @@ fn names(fs: &Fs, path: &str, after: &str, limit: usize) -> (Vec<String>, u32) {
 }
 
 #[test]
+fn from_format_6_on_the_copy_for_a_truncation_uses_one_generation_stamp() {
+    for (format, used) in [(Format::V5, 2), (Format::V6, 1)] {
+        let mut fs = with_root_at(format);
+        let source = write(&mut fs, "/r/f", 100);
+        fs.must(create_snapshot("/r", "s"));
+        let copy = truncate(&mut fs, "/r/f", 50);
+        assert_eq!(
+            (copy.id, copy.generation_stamp),
+            (source.id + 1, source.generation_stamp + used)
+        );
+    }
+}
+
+#[test]
 fn snapshots_need_format_5() {
     assert_eq!(Fs::of_format_4().mutate(allow("/")).unwrap_err().kind, ErrorKind::Unsupported);
 }
