@@ -5,7 +5,10 @@ use std::time::Instant;
 
 use metafs_datanodes::Location;
 use metafs_frontend::replicas::BlockAccess;
-use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_frontend::{CommittedView, safe_mode};
+use metafs_namespace::blocks::Block;
+use metafs_namespace::{ErrorKind, FsError, RowsError};
+use metafs_types::wall_clock::now_ms;
 
 use crate::call::{Call, CallResult, decode, encode};
 use crate::datanodes::{block_to_proto, storage_kind, storage_type};
@@ -39,43 +42,71 @@ async fn version(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     encode(&VersionResponseProto { info: namespace_info(call.backend()).await? })
 }
 
-/// Returns random blocks of a DataNode, of which the Balancer moves some.
+/// Returns random blocks of a DataNode, of which the Balancer moves some. Those of files that were
+/// used within the request's interval come last.
 async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: GetBlocksRequestProto = decode(request)?;
     let (mut wanted, min_length) = (request.size, request.min_block_size());
     let kind = request.storage_type.map(|_| storage_kind(request.storage_type()));
+    if wanted.cast_signed() <= 0 || min_length.cast_signed() < 0 {
+        let message = "getBlocks needs a positive size, and a minimum that is not negative";
+        return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
+    }
+    let hot_since =
+        i64::try_from(request.time_interval()).ok().filter(|ms| *ms > 0).map(|ms| now_ms() - ms);
+    call.read_active(|view, _| safe_mode::check_off(view, "Cannot execute getBlocks")).await?;
     let (backend, uuid) = (Arc::clone(&call.server.backend), request.datanode.datanode_uuid);
+    if backend.datanodes().datanode(&uuid, Instant::now()).is_none() {
+        let message = format!("Datanode {uuid:.256} not found.");
+        return Err(FsError::new(ErrorKind::HadoopIllegalArgument, message).into());
+    }
     let sample = move || backend.datanodes().sample(&uuid, kind, min_length, MAX_BLOCKS);
     let stopped = |_| RpcError::io("The server is stopping");
     let sample = tokio::task::spawn_blocking(sample).await.map_err(stopped)?;
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
-    // A standby must reject the call, also if the sample is empty.
-    call.read_active(|_, _| Ok(())).await?;
-    let mut blocks = Vec::new();
+    let (mut blocks, mut hot) = (Vec::new(), Vec::new());
+    let mut take = |block: Block, wanted: &mut u64| {
+        if *wanted > 0 {
+            *wanted = wanted.saturating_sub(block.length);
+            blocks.push(with_locations(block, datanodes.locations(&block, now)));
+        }
+    };
     for slice in sample.chunks(SLICE) {
         if wanted == 0 {
             break;
         }
-        let lookup = call.backend().query_uncached(|view| {
-            let mut current = Vec::new();
-            for &block in slice {
-                let is_current = |own: FileBlock| own.block == block && own.is_finished();
-                if view.block_by_id(block.id)?.is_some_and(|stored| is_current(stored.block)) {
-                    current.push(block);
-                }
-            }
-            Ok(current)
-        });
-        for block in lookup.await? {
-            if wanted > 0 {
-                wanted = wanted.saturating_sub(block.length);
-                blocks.push(with_locations(block, datanodes.locations(&block, now)));
-            }
+        let lookup = call.backend().query_uncached(|view| Ok(movable(view, slice, hot_since)?));
+        for (block, is_hot) in lookup.await? {
+            if is_hot { hot.push(block) } else { take(block, &mut wanted) }
         }
         tokio::task::yield_now().await;
     }
+    hot.into_iter().for_each(|block| take(block, &mut wanted));
     encode(&GetBlocksResponseProto { blocks: BlocksWithLocationsProto { blocks } })
+}
+
+/// Selects the replicas of finished blocks, each with whether its file was used after `hot_since`.
+fn movable(
+    view: &CommittedView<'_>,
+    replicas: &[Block],
+    hot_since: Option<i64>,
+) -> Result<Vec<(Block, bool)>, RowsError> {
+    let mut found = Vec::new();
+    for &block in replicas {
+        let Some(stored) = view.block_by_id(block.id)? else { continue };
+        if stored.block.block == block && stored.block.is_finished() {
+            let is_hot = match hot_since {
+                None => false,
+                Some(since) => view.inode(stored.file)?.is_some_and(|inode| {
+                    inode.mtime.max(inode.atime) > since
+                        || inode.file().is_some_and(|file| file.lease.is_some())
+                }),
+            };
+            found.push((block, is_hot));
+        }
+    }
+    Ok(found)
 }
 
 fn with_locations(block: Block, locations: Vec<Location>) -> BlockWithLocationsProto {

@@ -1,6 +1,7 @@
 //! DataNodes, and the files that clients write to them.
 
 mod appends;
+mod balancer;
 mod encoding;
 mod failures;
 mod favored;
