@@ -1,0 +1,86 @@
+package dev.metafs.suite;
+
+import java.io.File;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import org.apache.hadoop.fs.FileUtil;
+import org.apache.hadoop.hdfs.DFSClientFaultInjector;
+import org.apache.hadoop.hdfs.MiniDFSCluster;
+import org.apache.hadoop.hdfs.server.balancer.NameNodeConnector;
+import org.apache.hadoop.hdfs.server.datanode.DataNodeFaultInjector;
+import org.apache.hadoop.net.StaticMapping;
+import org.apache.hadoop.security.Groups;
+import org.apache.hadoop.security.UserGroupInformation;
+import org.apache.hadoop.util.ExitUtil;
+
+/** Tells the servers what a NameNode would learn from the memory that it shares with a test. */
+public final class Hooks {
+  static final Map<String, List<String>> GROUPS = new ConcurrentHashMap<>();
+  /** Whether tests get a cluster only when it is old enough to repair blocks. */
+  static volatile boolean settles;
+
+  private static final int SETTLING_MS = 11_000;
+  private static final List<MiniDFSCluster> CLUSTERS = new CopyOnWriteArrayList<>();
+  private static final Properties PROPERTIES = (Properties) System.getProperties().clone();
+
+  private Hooks() {}
+
+  public static void user(String name, String[] groups) throws Exception {
+    users(Map.of(name, groups));
+  }
+
+  public static synchronized void users(Map<String, String[]> users) throws Exception {
+    var before = Map.copyOf(GROUPS);
+    if (users != null) {
+      users.forEach((name, groups) ->
+          GROUPS.put(name, Stream.of(groups).filter(group -> !group.isEmpty()).toList()));
+    }
+    if (!before.equals(GROUPS)) {
+      for (Nameservice service : Nameservice.running()) {
+        service.set(Map.of("groups", GROUPS));
+      }
+    }
+  }
+
+  public static void rack(String host, String rack) throws Exception {
+    for (Nameservice service : Nameservice.running()) {
+      service.metactl("datanodes", "rack", rack, host);
+    }
+  }
+
+  public static void refreshedNodes() throws Exception {
+    for (Nameservice service : Nameservice.running()) {
+      DataNodeAnswers.applyHostFiles(service.active(), service.active().conf());
+    }
+  }
+
+  public static void started(MiniDFSCluster cluster) throws InterruptedException {
+    CLUSTERS.removeIf(former -> former.getDataNodes().isEmpty());
+    CLUSTERS.add(cluster);
+    if (settles && !cluster.getDataNodes().isEmpty()) {
+      Thread.sleep(SETTLING_MS);
+    }
+  }
+
+  /** Removes what a class has left in the JVM. */
+  static void reset() {
+    Thread.interrupted();
+    DFSClientFaultInjector.set(new DFSClientFaultInjector());
+    DataNodeFaultInjector.set(new DataNodeFaultInjector());
+    CLUSTERS.forEach(MiniDFSCluster::shutdownDataNodes);
+    CLUSTERS.clear();
+    Nameservice.removeAll();
+    GROUPS.clear();
+    UserGroupInformation.reset();
+    Groups.reset();
+    StaticMapping.resetMap();
+    NameNodeConnector.setWrite2IdFile(true);
+    ExitUtil.resetFirstExitException();
+    System.setProperties((Properties) PROPERTIES.clone());
+    FileUtil.fullyDeleteContents(new File(System.getProperty("test.build.data")));
+  }
+}
