@@ -132,6 +132,14 @@ pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage poli
 /// The rows and operations of [`crate::snapshots`].
 pub const SNAPSHOTS: Feature = Feature { format: Format::V5, name: "A directory snapshot" };
 
+/// Snapshots save only the bytes that an inline file loses.
+pub const SHARED_CONTENTS: Feature =
+    Feature { format: Format::V6, name: "A shared inline content" };
+
+/// What snapshots keep counts at any depth and during a merge, and a rename needs room for it.
+pub const FULL_CHARGES: Feature =
+    Feature { format: Format::V6, name: "The full charges of snapshots" };
+
 /// The record and the operations of [`crate::move_in`].
 pub const MOVE_IN: Feature = Feature { format: Format::V5, name: "A move from HDFS" };
 

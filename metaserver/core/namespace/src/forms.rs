@@ -17,9 +17,9 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    COMPLETE_TIME, DIFFERENCES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT,
-    OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SNAPSHOTS,
-    STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT,
+    OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS,
+    SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
 };
 use crate::format_1::heads;
 use crate::inode::{Dentry, Inode};
@@ -98,14 +98,14 @@ form!(Lease);
 form!(Box<Line>);
 form!(Lost);
 form!(Mark);
-form!(Merge);
+form!(Merge { 1 => refunded since FULL_CHARGES });
 form!(MoveIn);
 form!(MoveOut);
 form!(MoveOutPhase);
 form!(ProxyUser);
 form!(RestoreState { 1 => flushed_through since PIECES });
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
-form!(Saved);
+form!(Saved { 1 => start since SHARED_CONTENTS, 2 => parts_before since SHARED_CONTENTS });
 form!(Sharing);
 form!(Snapshot);
 form!(SnapshotFields);

@@ -183,7 +183,9 @@ pub(super) fn saved(row: &Input<'_>) -> Decoded {
     let parts = snapshot_keys::old_parts(row.key);
     let key = parts.map(|(key, _)| key).filter(|key| snapshot_keys::inode_of(key).is_some());
     let key = key.ok_or_else(|| keys::corrupt(row.key, "no row".into()))?;
-    let value = row.form::<Saved>()?.and_then(|saved| saved.value);
+    let (start, value) = row.form::<Saved>()?.map_or((0, None), |saved| (saved.start, saved.value));
+    let max_start = if key[0] == keys::table::CONTENT { u64::from(u32::MAX) } else { 0 };
+    row.ensure(start <= max_start, "a number that is too large")?;
     Row::decode(row.origin, row.format, &key, value.as_ref()).map(|_| Row::Raw)
 }
 

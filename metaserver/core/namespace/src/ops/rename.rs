@@ -3,6 +3,8 @@
 //! The cost does not depend on the size of the tree, but for a move to the trash, which checks the
 //! permissions below ([`crate::subtree`]).
 
+use std::sync::Arc;
+
 use super::{fail, ids, verify_entry};
 use crate::batch::{Actor, Batch};
 use crate::command::RenameMode;
@@ -16,6 +18,7 @@ use crate::permission::{Checks, check_access};
 use crate::quota::usage::{Delta, verify_quota};
 use crate::reply::Reply;
 use crate::rows::Rows;
+use crate::tiers::TRASH;
 use crate::undelete::DeletionCause;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -145,8 +148,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let parent_path = path::parent(to.path).unwrap_or("/");
         verify_entry(actor.settings, parent_path, growing, to.name())?;
         let replaced = to.target().cloned();
-        let freed = replaced.as_ref().map_or(Ok(Delta::NONE), |inode| self.freed_by(inode))?;
-        verify_quota(above_to, common_ancestors(from, to), Delta::of(source).plus(freed))?;
+        self.verify_room(from, to, source)?;
 
         self.emit(|time_ms| Event::Rename {
             path: from.path.into(),
@@ -158,6 +160,29 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.keep_or_discard(actor, replaced, to.path, DeletionCause::Overwritten)?;
         }
         self.move_entry(from, to, source, parent)
+    }
+
+    /// Checks the quotas of the directories whose counts grow.
+    fn verify_room(
+        &mut self,
+        from: &ResolvedPath<'_>,
+        to: &ResolvedPath<'_>,
+        source: &Inode,
+    ) -> Result<(), Failure> {
+        let (above_to, common) = (to.ancestors(), common_ancestors(from, to));
+        let freed = to.target().map_or(Ok(Delta::NONE), |inode| self.freed_by(inode))?;
+        verify_quota(above_to, common, Delta::of(source).plus(freed))?;
+        // What a snapshot has counts twice afterwards. That must not stop the steps of a deletion.
+        if let Some(charge) = self.charge_of_move(source)?
+            && above_to.iter().all(|directory| directory.name.as_str() != TRASH)
+        {
+            let lift = |delta: Delta, above: &[Arc<Inode>]| {
+                above[common..].iter().rfold(delta, |delta, directory| delta.above(directory))
+            };
+            let added = lift(charge, from.ancestors()).plus(lift(freed, above_to));
+            verify_quota(&above_to[..common], 0, added)?;
+        }
+        Ok(())
     }
 
     /// Moves the source to a free place in `parent`, and updates counts and times.

@@ -73,6 +73,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             verify_total(resolved.ancestors(), Delta::resize(inode, full))?;
             reserved = self.rest_of_block(file, cut);
         }
+        if inode.is_inline()
+            && (1..present).contains(&length)
+            && self.is_cut_charged(inode.id, length)?
+        {
+            // As on DataNodes, the former content counts beside the new one.
+            verify_quota(resolved.ancestors(), 0, Delta::resize(inode, present + length))?;
+        }
         if let Some(holder) = former_holder {
             self.close_file(&holder, inode.id)?;
         }

@@ -67,6 +67,13 @@ impl Held {
         Self { all: self.all.negated(), cut: -self.cut }
     }
 
+    /// What is left without `part`; `None`: it has too few names or too little space.
+    pub fn without(self, part: Self) -> Option<Self> {
+        let rest = self.plus(part.negated());
+        let Delta { directories, files, space, .. } = rest.all;
+        (directories.min(files).min(space) >= 0).then_some(rest)
+    }
+
     /// The part of deleted and moved inodes, which is all that HDFS attributes to snapshots.
     pub fn of_entries(self) -> Usage {
         Delta { space: self.all.space.saturating_sub(self.cut), ..self.all }.usage()

@@ -6,9 +6,11 @@
 //! - `fields` has what inodes record, and `sharing` what blocks record.
 //! - `covers` finds the snapshots that contain an inode.
 //! - `versions` reads the rows of a snapshot, and `read_ahead` speeds that up for a diff.
+//! - `contents` puts an inline file together from the bytes that its versions share.
 //! - `ops` creates and deletes snapshots, saves rows, and keeps blocks and counts.
 //! - `view` lists snapshots and resolves paths in them, and `diff` compares two versions.
 
+mod contents;
 pub(crate) mod covers;
 mod diff;
 pub(crate) mod fields;

@@ -22,6 +22,12 @@ pub(crate) struct Saved {
     pub replication: u16,
     /// Of a block or a content: what has become of it until the next snapshot.
     pub fate: Fate,
+    /// Of a content: `value` lacks so many bytes at its start; see [`super::contents`].
+    #[serde(skip)]
+    pub start: u64,
+    /// Of a content: at most so many versions with a `start` come right before it.
+    #[serde(skip)]
+    pub parts_before: u32,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,9 +43,22 @@ pub(crate) enum Fate {
 }
 
 impl Saved {
+    /// A version with all of its value, and a file that has given up nothing.
+    pub fn whole(value: Option<Bytes>, from: u32, replication: u16) -> Self {
+        Self {
+            value,
+            from,
+            replication,
+            fate: Fate::Shared(replication),
+            start: 0,
+            parts_before: 0,
+        }
+    }
+
     /// The bytes that it keeps: a block, or a content as a block with the id 0.
     pub fn data(&self, row: &[u8]) -> Result<Option<Block>, RowsError> {
-        Ok(data(row, self.value.as_ref())?.filter(|block| block.length > 0))
+        let whole = |end: Block| Block { length: end.length.saturating_add(self.start), ..end };
+        Ok(data(row, self.value.as_ref())?.map(whole).filter(|block| block.length > 0))
     }
 }
 
@@ -114,4 +133,7 @@ pub(crate) struct Merge {
     pub root: u64,
     /// The key that was removed last. So a step need not pass the removed rows.
     pub last: Bytes,
+    /// The inode that was refunded last. Format 5 uses `last` for that too.
+    #[serde(skip)]
+    pub refunded: u64,
 }

@@ -2,13 +2,14 @@
 //!
 //! Only the rows of inodes that the snapshot contains have a meaning.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::keys::{by_id, by_name, old, old_parts, old_prefix};
+use super::contents::{Suffix, body, inline_length};
+use super::keys::{by_id, by_name, inode_of, old, old_parts, old_prefix};
 use super::saved::{Saved, first_version};
 use super::{Snapshot, SnapshotFields, SnapshotRef};
 use crate::blocks::{FileBlock, RECOVERY_HOLDER};
@@ -56,9 +57,11 @@ impl<R: Rows + ?Sized> Version<'_, R> {
     /// The path of an inode relative to the directory `top`, which the version must contain.
     /// `None`: the inode is not at or below it.
     pub fn path_below(&self, top: u64, mut id: u64) -> Result<Option<String>, RowsError> {
-        let mut names = Vec::new();
+        let (mut names, mut passed) = (Vec::new(), BTreeSet::new());
         while id != top {
-            let inode = self.inode(id)?.filter(|_| names.len() < MAX_PATH_DEPTH);
+            // Renames make trees of any depth, but inodes that it lacks may form a circle.
+            let inode =
+                self.inode(id)?.filter(|_| names.len() < MAX_PATH_DEPTH || passed.insert(id));
             let Some(inode) = inode else { return Ok(None) };
             let entry = self.dentry(inode.parent, inode.name.as_bytes())?;
             if entry.is_none_or(|entry| entry.child != id) {
@@ -76,6 +79,17 @@ impl<R: Rows + ?Sized> Version<'_, R> {
     fn saved(&self, row: &[u8]) -> Result<Option<Saved>, RowsError> {
         let Some(snapshot) = self.snapshot else { return Ok(None) };
         Ok(first_version(&mut Committed(self.rows), snapshot, row)?.map(|(_, saved)| saved))
+    }
+
+    /// The value that the row of a content had.
+    fn content(&self, snapshot: SnapshotRef, row: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        let inode = inode_of(row).map(|id| self.inode(id)).transpose()?.flatten();
+        let length = inode.as_deref().map_or(0, inline_length);
+        let mut content = Suffix::read(&mut Committed(self.rows), snapshot, row, length)?;
+        if content.start > 0 {
+            content.prepend(0, body(row, self.rows.get(row)?.as_ref())?);
+        }
+        Ok(content.value())
     }
 
     /// Turns a stored inode into what clients see in a snapshot, where every file is closed.
@@ -176,6 +190,9 @@ impl<R: Rows + ?Sized> Version<'_, R> {
 impl<R: Rows + ?Sized> Rows for Version<'_, R> {
     #[inline]
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        if let (Some(snapshot), [keys::table::CONTENT, ..]) = (self.snapshot, key) {
+            return self.content(snapshot, key);
+        }
         self.saved(key)?.map_or_else(|| self.rows.get(key), |saved| Ok(saved.value))
     }
 

@@ -29,10 +29,13 @@ impl<R: Rows + ?Sized> View<'_, R> {
             return Ok(Bytes::new());
         }
         let key = keys::content(inode.id);
-        match self.rows_of(inode).get(&key)? {
-            Some(value) => keys::decode_raw(&key, &value),
-            None => Err(keys::corrupt(&key, "missing".into())),
+        let value = self.rows_of(inode).get(&key)?;
+        let value = value.ok_or_else(|| keys::corrupt(&key, "missing".into()))?;
+        let content = keys::decode_raw(&key, &value)?;
+        if inode.snapshot().is_some() && content.len() as u64 != inode.usage().length {
+            return Err(keys::corrupt(&key, "a saved part is missing".into()));
         }
+        Ok(content)
     }
 
     /// Returns the path of an inode; `None`: it is deleted, or a directory above it is.

@@ -217,7 +217,7 @@ impl History {
             None => self.positions.get(&inode).map(|at| &self.versions[*at]),
         };
         let mut save = |row, saved| self.saved.push(Pending { snapshot, inode, row, saved });
-        let plain = |value| Saved { value, from: 0, replication: 0, fate: Fate::Shared(0) };
+        let plain = |value| Saved::whole(value, 0, 0);
         if next.is_none_or(|next| !next.has_attributes_of(version)) {
             let (rows, later) = (version.attribute_rows()?, next.map(Version::attribute_rows));
             for (row, value) in differences(&rows, later.transpose()?.as_ref()) {
@@ -238,10 +238,7 @@ impl History {
         for index in 0..extents.len().max(later.len()) {
             let row = keys::block(inode, index as u32);
             let Some((extent, present)) = extents.get(index).zip(item.blocks.get(index)) else {
-                save(
-                    row,
-                    Saved { value: None, from: 0, replication, fate: Fate::Shared(replication) },
-                );
+                save(row, Saved::whole(None, 0, replication));
                 continue;
             };
             let fate = match (later.get(index).filter(|later| later.id == extent.id), then) {
@@ -255,7 +252,7 @@ impl History {
                 (_, None) => Fate::Deleted(present.block.length),
             };
             let value = Some(keys::encode(&FileBlock::committed(*extent))?);
-            let saved = Saved { value, from: 0, replication, fate };
+            let saved = Saved { fate, ..Saved::whole(value, 0, replication) };
             if extent.length > 0 {
                 losses.data(at, &saved, extent.length);
                 let hold = Hold { root: snapshot.root, file: inode, replication };

@@ -4,18 +4,17 @@
 //! Such snapshots still read the file's live rows, because opening it has saved its inode for all
 //! earlier ones. They continue to read them, and their directories get the new counts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::batch::Batch;
 use crate::error::RowsError;
-use crate::inode::{Dentry, Inode};
+use crate::inode::Inode;
 use crate::keys;
-use crate::path::MAX_PATH_DEPTH;
 use crate::quota::usage::Delta;
 use crate::rows::Rows;
 use crate::snapshots::covers::{CoverFinder, newest_below};
 use crate::snapshots::fields::Cover;
-use crate::snapshots::keys::{changed, old};
+use crate::snapshots::keys::old;
 use crate::snapshots::saved::Saved;
 use crate::snapshots::{Snapshot, SnapshotRef};
 
@@ -102,8 +101,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 && let earlier = (SnapshotRef { id: earlier.id, ..at })
                 && self.version(earlier, row)?.is_some_and(|(id, _)| id == at.id)
             {
-                self.overlay.set_raw(&old(earlier, row), Some(keys::encode(&saved)?))?;
-                self.overlay.set_raw(&changed(earlier, row), Some(keys::PRESENT))?;
+                self.store_version(earlier, row, &saved)?;
             }
             delta.add_to(&mut directory)?;
             let saved = Saved { value: Some(keys::encode(&directory)?), ..saved };
@@ -117,18 +115,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// All are saved, because the file has either grown below them or has left them.
     fn saved_above(&mut self, at: SnapshotRef, file: &Inode) -> Result<Vec<Version>, RowsError> {
         let mut chain: Vec<Version> = Vec::new();
-        while chain.len() < MAX_PATH_DEPTH {
+        let mut passed = BTreeSet::new();
+        loop {
             let child = chain.last().map_or(file, |(.., directory)| directory);
-            if child.id == at.root {
+            if !self.may_ascend(chain.len(), child.id, &mut passed) {
+                break;
+            } else if child.id == at.root {
                 return Ok(chain);
             }
-            let key = keys::dentry(child.parent, child.name.as_bytes());
-            let entry: Option<Dentry> = match self.version(at, &key)? {
-                Some((_, saved)) => saved.value.map(|it| keys::decode(&key, &it)).transpose()?,
-                None => self.overlay.dentry(child.parent, child.name.as_bytes())?,
-            };
-            let (row, is_linked) =
-                (keys::inode(child.parent), entry.is_some_and(|it| it.child == child.id));
+            let (row, is_linked) = (keys::inode(child.parent), self.is_linked_in(at, child)?);
             let Some((id, saved)) = self.version(at, &row)?.filter(|_| is_linked) else { break };
             let Some(value) = &saved.value else { break };
             let directory = keys::decode(&row, value)?;

@@ -2,7 +2,10 @@
 //! `SnapshotManager`; see [`crate::snapshots`].
 
 mod blocks;
+mod chains;
 mod charges;
+mod contents;
+mod fates;
 mod growth;
 mod guards;
 mod merge;
@@ -13,12 +16,14 @@ use std::sync::Arc;
 use crate::batch::{Actor, Batch};
 use crate::differences::survey;
 use crate::error::{ErrorKind, Failure, RowsError};
+use crate::features::FULL_CHARGES;
 use crate::inode::{Inode, ROOT};
 use crate::ops::{fail, ids};
 use crate::path::resolve::{ResolvedPath, Tree as _, resolve_path};
 use crate::permission::{Checks, check_access, check_superuser};
 use crate::quota::usage::Delta;
 use crate::reply::Reply;
+use crate::restrictions::Action;
 use crate::rows::Rows;
 use crate::snapshots::covers::{OPEN, newest_below};
 use crate::snapshots::fields::{Counters, Fields};
@@ -30,6 +35,9 @@ use crate::{keys, path};
 
 /// HDFS's protocol has signed ids.
 const MAX_ID: u32 = i32::MAX as u32;
+
+/// A client's deletion merges so many rows itself. So small ones return with the final counts.
+const MERGED_AT_ONCE: u32 = 256;
 
 fn refuse<T>(message: String) -> Result<T, Failure> {
     fail(ErrorKind::Snapshot, message)
@@ -69,6 +77,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     ));
                 };
                 self.delete_snapshot(&at, &snapshot)?;
+                if self.state.format.has(FULL_CHARGES) {
+                    let merge = |batch: &mut Self| batch.merge_snapshots(MERGED_AT_ONCE);
+                    // A restriction only delays the merge.
+                    if let Err(fatal @ Failure::Rows(_)) = self.if_allowed(Action::CleanUp, merge) {
+                        return Err(fatal);
+                    }
+                }
             }
             SnapshotOp::Expire { id, schedule, .. } => {
                 let key = by_id(SnapshotRef { root: at.snapshottable()?.id, id: *id });
@@ -223,9 +238,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.set_raw(&by_id(SnapshotRef { root, id }), None)?;
         let newest = newest_below(self, root, OPEN)?.map(|found| (found.id, found.horizon));
         self.edit_fields(root, |fields| fields.newest = newest)?;
-        // Without snapshots, these directories can move.
-        at.inodes.iter().try_for_each(|directory| self.refund(id, directory.id))?;
-        let merge = keys::encode(&Merge { root, last: Default::default() })?;
+        // Only the merge finds out what an earlier snapshot keeps too.
+        if !self.state.format.has(FULL_CHARGES) || newest_below(self, root, id)?.is_none() {
+            at.inodes.iter().try_for_each(|directory| self.refund(id, directory.id))?;
+        }
+        let merge = keys::encode(&Merge { root, last: Default::default(), refunded: 0 })?;
         self.overlay.set_raw(&Section::Deleted.key(id), Some(merge))?;
         Ok(self.edit_fields(ROOT, |Fields { counters, .. }| {
             counters.merging = counters.merging.saturating_add(1);

@@ -10,16 +10,18 @@ use bytes::Bytes;
 use metafs_format::Form;
 use smallvec::SmallVec;
 
+use super::charges::Ledger;
 use crate::batch::Batch;
 use crate::batch::journal::Journal;
 use crate::blocks::FileBlock;
 use crate::error::RowsError;
-use crate::features::SNAPSHOTS;
+use crate::features::{SHARED_CONTENTS, SNAPSHOTS};
 use crate::inode::{Dentry, Inode, ROOT};
 use crate::keys::{self, table};
 use crate::path::resolve::Tree;
 use crate::rows::{Rows, follow};
 use crate::snapshots::SnapshotRef;
+use crate::snapshots::contents::body;
 use crate::snapshots::covers::{CoverFinder, OPEN};
 use crate::snapshots::fields::{Counters, Cover};
 use crate::snapshots::keys::{changed, inode_of, old};
@@ -72,6 +74,10 @@ impl<T: Tree> Tree for Before<'_, T> {
 enum Loss {
     Entry(u64, Dentry),
     Data(Vec<u8>, u64, Fate),
+    /// The content of this file has moved to blocks.
+    Moved(u64),
+    /// This file has lost bytes of a block.
+    Shrunk(u64),
 }
 
 /// An inode, with the covers that count in place of its own. It is saved even if unchanged.
@@ -128,15 +134,9 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         if self.batch.overlay.raw(&key)?.is_some() || self.has_later((cover, snapshot), row)? {
             return Ok(false);
         }
-        let saved = Saved {
-            value: value()?,
-            from: cover.from,
-            replication,
-            fate: Fate::Shared(replication),
-        };
+        let saved = Saved::whole(value()?, cover.from, replication);
         self.batch.count_hold(snapshot.root, row, &saved, 1)?;
-        self.batch.overlay.set_raw(&key, Some(keys::encode(&saved)?))?;
-        self.batch.overlay.set_known_raw(&changed(snapshot, row), None, Some(keys::PRESENT));
+        self.batch.store_version(snapshot, row, &saved)?;
         Ok(true)
     }
 
@@ -212,6 +212,9 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         match row[0] {
             _ if now.as_ref() == before => Ok(()),
             table::BLOCK if extent(now.as_ref())? == extent(before)? => Ok(()),
+            table::CONTENT if self.batch.state.format.has(SHARED_CONTENTS) => {
+                self.save_content(id, body(row, before)?, body(row, now.as_ref())?)
+            }
             table::BLOCK | table::CONTENT => self.save_data(row, id, before),
             _ => self
                 .covers(id)?
@@ -219,7 +222,26 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         }
     }
 
-    /// Saves a block or a content of the file `id`.
+    /// Saves the bytes that the inline file `id` has lost.
+    fn save_content(&mut self, id: u64, before: &[u8], now: &[u8]) -> Result<(), RowsError> {
+        if now.starts_with(before) {
+            return Ok(());
+        }
+        let kept = if before.starts_with(now) { now.len() } else { 0 };
+        let is_inline = self.batch.overlay.inode(id)?.map(|file| file.is_inline());
+        for cover @ (_, snapshot) in self.covers(id)? {
+            self.batch.save_content(cover, id, before, kept)?;
+            let loss = match is_inline {
+                None => Loss::Data(keys::content(id), 0, Fate::Deleted(0)),
+                Some(true) => Loss::Data(keys::content(id), 0, Fate::Cut(0)),
+                Some(false) => Loss::Moved(id),
+            };
+            self.losses.push((snapshot, loss));
+        }
+        Ok(())
+    }
+
+    /// Saves a block of the file `id`, or at format 5 its whole content.
     fn save_data(&mut self, row: &[u8], id: u64, before: Option<&Bytes>) -> Result<(), RowsError> {
         let replication = |inode: Option<Arc<Inode>>| Some(inode?.file()?.replication);
         let former = Before { now: &mut *self.batch, journal: self.journal }.inode(id)?;
@@ -232,6 +254,9 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         let (former, present) = (replication(former), self.batch.overlay.inode(id)?);
         let has_moved = row[0] == table::CONTENT && present.iter().any(|file| !file.is_inline());
         let (old, new) = (data(row, before)?, data(row, self.batch.overlay.raw(row)?.as_ref())?);
+        let has_shrunk = self.batch.state.format.has(SHARED_CONTENTS)
+            && present.is_some()
+            && new.map_or(0, |new| new.length) < length;
         let fate = old.filter(|_| !has_moved).map(|old| {
             let is_cut = new.is_none_or(|new| match row[0] {
                 table::BLOCK => new.id != old.id,
@@ -249,6 +274,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
             self.save(cover, row, former.unwrap_or(1), || Ok(before.cloned()))?;
             let loss = |(block, fate)| (snapshot, Loss::Data(row.to_vec(), block, fate));
             self.losses.extend(fate.map(loss));
+            self.losses.extend(has_shrunk.then_some((snapshot, Loss::Shrunk(id))));
         }
         Ok(())
     }
@@ -293,9 +319,15 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
                 .covers(&mut Before { now: &mut *self.batch, journal: self.journal }, *id)?;
         }
         moved.into_iter().try_for_each(|id| self.pin(id))?;
-        self.losses.into_iter().try_for_each(|(snapshot, loss)| match loss {
-            Loss::Entry(directory, entry) => self.batch.charge_entry(snapshot, directory, entry),
-            Loss::Data(row, block, fate) => self.batch.set_fate(snapshot, &row, block, fate),
+        let (batch, ledger) = (self.batch, &mut Ledger::default());
+        self.losses.into_iter().try_for_each(|(at, loss)| match loss {
+            Loss::Entry(directory, entry) => batch.charge_entry(ledger, at, directory, entry),
+            Loss::Data(row, block, fate) => {
+                batch.set_fate(ledger, at, &row, (block, fate))?;
+                batch.update_later_fates(at, &row, (block, fate))
+            }
+            Loss::Moved(file) => batch.cut_stray_content(ledger, at, file),
+            Loss::Shrunk(file) => batch.cut_moved_content(ledger, at, file),
         })
     }
 }

@@ -151,3 +151,84 @@ fn a_snapshot_keeps_nothing_that_came_after_it_or_was_deleted_before_it() {
     merge(&mut fs);
     assert_eq!((fs.view().block_ids(0, 10).unwrap().len(), summary(&fs)), (0, [0; 5]));
 }
+
+#[test]
+fn a_rename_needs_room_for_what_a_snapshot_keeps_unless_it_goes_to_the_trash() {
+    let mut fs = with_root();
+    let moved = |src: &str, dst: &str| rename(src, dst, RenameMode::NoReplace);
+    for path in ["/r/a", "/r/b", "/r/c", "/r/.Trash/Current/d"] {
+        fs.must(put(path, "x"));
+    }
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(put("/r/new", "x"));
+    fs.must(quota("/r", QuotaChange::Set(8), QuotaChange::Keep));
+    fs.must(moved("/r/a", "/r/at format 5"));
+    fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
+    assert_eq!(fs.mutate(moved("/r/b", "/r/e")).unwrap_err().kind, ErrorKind::NsQuotaExceeded);
+    fs.must(moved("/r/at format 5", "/r/again"));
+    fs.must(moved("/r/new", "/r/newer"));
+    fs.must(rename("/r/b", "/r/newer", RenameMode::Overwrite));
+    fs.must(rename("/r/c", "/r/.Trash/Current/c", RenameMode::ToTrash));
+    fs.must(moved("/r/.Trash/Current", "/r/.Trash/checkpoint"));
+}
+
+#[test]
+fn during_a_merge_a_count_neither_grows_nor_falls_below_the_final_one() {
+    for files in [2_u64, 100] {
+        let mut fs = with_root_at(Format::V6);
+        let paths = || (0..files).map(|number| format!("/r/d/{number}"));
+        for path in paths() {
+            fs.must(put(&path, "x"));
+        }
+        fs.must(create_snapshot("/r", "first"));
+        fs.must(put("/r/d/later", "x"));
+        fs.must(create_snapshot("/r", "second"));
+        for path in paths().chain([String::from("/r/d/later")]) {
+            fs.must(delete(&path, false));
+        }
+        fs.must(delete_snapshot("/r", "second"));
+        let is_merging = |fs: &Fs| fs.view().snapshot_counts().unwrap().merging > 0;
+        let found = |fs: &Fs| ["/", "/r", "/r/d"].map(|path| counts(fs, path)[1]);
+        assert_eq!(is_merging(&fs), files == 100);
+        while is_merging(&fs) {
+            assert!(
+                found(&fs).iter().all(|it| [files, files + 1].contains(it)),
+                "{:?}",
+                found(&fs)
+            );
+            fs.apply(Op::MergeSnapshots { max_rows: 1 }).unwrap();
+        }
+        assert_eq!(found(&fs), [files; 3]);
+    }
+}
+
+#[test]
+fn a_file_below_more_than_1000_levels_is_charged_from_format_6_on() {
+    for (format, space) in [(Format::V5, 0), (Format::V6, 100)] {
+        let (mut fs, half) = (with_root_at(format), "/d".repeat(510));
+        fs.must(mkdirs(&format!("/r{half}")));
+        let block = write(&mut fs, &format!("{half}/f"), 100);
+        fs.must(rename("/d", &format!("/r{half}/d"), RenameMode::NoReplace));
+        fs.must(create_snapshot("/r", "s"));
+        fs.must(delete(&format!("/r{half}{half}/f"), false));
+        assert_eq!(summary(&fs)[2], space);
+        let holder = fs.view().block_by_id(block.id).unwrap().unwrap().file;
+        assert!(fs.view().visible_path(holder).unwrap().is_some());
+    }
+}
+
+#[test]
+fn a_block_counts_while_a_snapshot_keeps_it_that_lacks_its_file() {
+    let mut fs = with_root_at(Format::V6);
+    let block = write(&mut fs, "/r/f", 100);
+    fs.must(create_snapshot("/r", "with"));
+    fs.must(rename("/r/f", "/f", RenameMode::NoReplace));
+    fs.must(create_snapshot("/r", "without"));
+    fs.must(rename("/f", "/r/f", RenameMode::NoReplace));
+    fs.must(delete("/r/f", false));
+    fs.must(delete_snapshot("/r", "with"));
+    let found = |fs: &Fs| (fs.view().block_by_id(block.id).unwrap().is_some(), summary(fs)[2]);
+    assert_eq!(found(&fs), (true, 100));
+    fs.must(delete_snapshot("/r", "without"));
+    assert_eq!(found(&fs), (false, 0));
+}

@@ -1,6 +1,7 @@
 //! Snapshots of directories: single operations, and random sequences against full copies.
 
 mod calls;
+mod contents;
 mod copy;
 mod cost;
 mod counts;
@@ -8,7 +9,8 @@ mod losses;
 mod random;
 
 use metafs_namespace::blocks::{Block, Target};
-use metafs_namespace::command::{BlockOp, CreateOptions};
+use metafs_namespace::command::{Adoption, BlockOp, CreateOptions, content_digest};
+use metafs_namespace::keys::table;
 use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::{Format, Mutation, Op, Reply, Settings};
 
@@ -69,6 +71,48 @@ fn truncate(fs: &mut Fs, path: &str, length: u64) -> Block {
     let block = Block { generation_stamp, ..last.block };
     fs.apply(Op::Blocks(BlockOp::CommitRecovery(block))).unwrap();
     block
+}
+
+/// Moves an inline file to a block, as the leader would.
+fn move_to_block(
+    (path, inode, content): (&str, u64, &[u8]),
+    mut mutate: impl FnMut(Mutation) -> Option<Reply>,
+) -> Option<Reply> {
+    let (name, holder) = (|| String::from("/moving"), || String::from("mover"));
+    let created = mutate(Mutation::Create { path: name(), options: options(), holder: holder() })?;
+    let temporary = created.into_opened().unwrap().inode;
+    let pipeline = vec![Target { datanode: "n".into(), storage: "s".into() }];
+    let add = Mutation::AddBlock {
+        path: name(),
+        inode: temporary,
+        holder: holder(),
+        previous: None,
+        pipeline,
+    };
+    let Reply::BlockAdded(added) = mutate(add)? else { panic!() };
+    let (digest, last) =
+        (content_digest(content), Block { length: content.len() as u64, ..added.block });
+    let adoption = Adoption { path: path.into(), inode, digest, temporary, holder: holder(), last };
+    mutate(Mutation::AdoptBlocks(Box::new(adoption)))
+}
+
+/// Appends to an inline file.
+fn append_inline(
+    path: &str,
+    content: Vec<u8>,
+    mut mutate: impl FnMut(Mutation) -> Option<Reply>,
+) -> Option<Reply> {
+    let (path, holder) = (path.to_owned(), String::from("writer"));
+    let open = Mutation::Append { path: path.clone(), holder: holder.clone(), create: None };
+    let inode = mutate(open)?.into_opened().unwrap().inode;
+    mutate(Mutation::Complete { path, inode, holder, content: content.into() })
+}
+
+/// The bytes of all saved contents, without up to 20 for the other fields of each row.
+fn saved_bytes(fs: &Fs) -> u64 {
+    let rows =
+        fs.rows.rows.iter().filter(|(key, _)| key[0] == table::OLD && key[9] == table::CONTENT);
+    rows.map(|(_, value)| value.len().saturating_sub(20) as u64).sum()
 }
 
 fn merge(fs: &mut Fs) {

@@ -31,6 +31,15 @@ struct Taken {
     counts: [u64; 3],
 }
 
+#[derive(Clone, Copy, PartialEq)]
+enum Mix {
+    All,
+    /// Files only come and go.
+    Simple,
+    /// A few inline files change often.
+    Inline,
+}
+
 struct Run {
     fs: Fs,
     rng: TestRng,
@@ -39,8 +48,9 @@ struct Run {
     taken: Vec<Taken>,
     /// The block whose bytes each copy started with.
     sources: BTreeMap<u64, u64>,
-    /// Whether files only come and go.
-    is_simple: bool,
+    mix: Mix,
+    /// Whether format 6 has written all rows.
+    is_new: bool,
     /// Makes renames more likely.
     more_moves: usize,
 }
@@ -60,6 +70,11 @@ impl Run {
     fn pick<T: Clone>(&mut self, all: &[T]) -> Option<T> {
         let index = self.below(all.len().max(1));
         all.get(index).cloned()
+    }
+
+    fn bytes(&mut self, limit: usize) -> Vec<u8> {
+        let length = self.below(limit);
+        Vec::from_iter((0..length).map(|_| self.below(256) as u8))
     }
 
     fn apply(&mut self, op: Op) -> Option<Reply> {
@@ -97,7 +112,10 @@ impl Run {
         let last = self.fs.view().file_end(inode).unwrap()?.last;
         let more = self.below(BLOCK_SIZE as usize) as u64;
         let written = last.as_ref().map(|last| match last.is_being_written() {
-            true => Block { length: BLOCK_SIZE.min(last.block.length + 1 + more), ..last.block },
+            true => Block {
+                length: BLOCK_SIZE.min(last.block.length + 1 + more).max(last.block.length),
+                ..last.block
+            },
             false => last.block,
         });
         let (path, holder) = (String::from("/open"), String::from("writer"));
@@ -138,8 +156,8 @@ impl Run {
             block_size: BLOCK_SIZE,
             ..options()
         };
-        if self.is_simple || self.below(3) == 0 {
-            let content = vec![self.log.len() as u8; self.below(6)].into();
+        if self.mix == Mix::Simple || self.below(3) == 0 {
+            let content = self.bytes(6).into();
             return self.mutate(Mutation::PutFile { path, options, content });
         }
         let created = self.mutate(Mutation::Create { path, options, holder: "writer".into() });
@@ -173,7 +191,9 @@ impl Run {
     fn take_snapshot(&mut self) -> Option<Reply> {
         let roots = self.fs.view().snapshottable(&self.fs.hdfs()).unwrap();
         let (root, name) = (self.pick(&roots)?.path, format!("s{}", self.log.len()));
-        let reply = self.mutate(create_snapshot(&root, &name)).unwrap();
+        let schedule = (self.below(5) > 0).then(|| String::from("often"));
+        let create = SnapshotOp::Create { path: root.clone(), name: name.clone(), schedule };
+        let reply = self.mutate(Mutation::Snapshot(create)).unwrap();
         let mut copy = copy::copy(&self.fs, &root);
         copy.get_mut("").unwrap().status.mtime = self.fs.now;
         let [directories, files, length, _] = live_counts(&self.fs, &root);
@@ -185,12 +205,59 @@ impl Run {
         let index = self.below(self.taken.len().max(1));
         let Taken { root, name, .. } =
             (index < self.taken.len()).then(|| self.taken.remove(index))?;
-        Some(self.mutate(delete_snapshot(&root, &name)).unwrap())
+        // A schedule leaves the whole merge to later steps.
+        let scheduled = self.fs.view().scheduled_snapshots(&self.fs.hdfs(), &root).unwrap();
+        let mutation = match scheduled.iter().find(|it| it.name == name).map(|it| it.id) {
+            Some(id) => {
+                Mutation::Snapshot(SnapshotOp::Expire { path: root, id, schedule: "often".into() })
+            }
+            None => delete_snapshot(&root, &name),
+        };
+        Some(self.mutate(mutation).unwrap())
+    }
+
+    fn change_content(&mut self) -> Option<Reply> {
+        let (file, content) = (self.existing(Some(Kind::File)), self.bytes(200));
+        let options = CreateOptions { if_exists: IfExists::Overwrite, replication: 1, ..options() };
+        let Some(path) = file else {
+            let path = self.fresh()?;
+            return self.mutate(Mutation::PutFile { path, options, content: content.into() });
+        };
+        let status = self.fs.status(&path).filter(|it| !it.under_construction)?;
+        let Some(present) = self.fs.view().inline_content(status.inode).unwrap() else {
+            return self.mutate(Mutation::Truncate { path, length: 0 });
+        };
+        match self.below(12) {
+            0 => self.mutate(Mutation::PutFile { path, options, content: content.into() }),
+            1 if !present.is_empty() => {
+                move_to_block((path.as_str(), status.inode, &present[..]), |it| self.mutate(it))
+            }
+            2 => {
+                let source = format!("{path}+");
+                self.mutate(Mutation::PutFile {
+                    path: source.clone(),
+                    options,
+                    content: content.into(),
+                });
+                self.mutate(Mutation::Concat { target: path, sources: vec![source] })
+            }
+            3..7 => append_inline(&path, content, |it| self.mutate(it)),
+            _ => {
+                let length = status.length.saturating_sub(content.len() as u64 / 2);
+                self.mutate(Mutation::Truncate { path, length })
+            }
+        }
     }
 
     fn step(&mut self) -> Option<Reply> {
         let (file, number) = (self.existing(Some(Kind::File)), self.below(25));
-        let action = self.below(if self.is_simple { 20 } else { 50 + self.more_moves });
+        let mix = self.mix;
+        let action = match mix {
+            Mix::All => self.below(50 + self.more_moves),
+            Mix::Simple => self.below(20),
+            Mix::Inline if self.below(2) == 0 => return self.change_content(),
+            Mix::Inline => self.pick(&[9, 12, 12, 12, 12, 15, 15, 17, 18, 18, 20, 20, 20, 45])?,
+        };
         let mutation = match action {
             0..3 => mkdirs(&join(&self.fresh()?, if number < 5 { "a/b" } else { "c" })),
             3..9 => return self.create(),
@@ -261,6 +328,9 @@ impl Run {
     }
 
     fn compare(&mut self) {
+        if self.is_new {
+            self.compare_counts();
+        }
         let copies = self.blocks().into_iter().map(|(_, it)| Some((it.block.id, it.copy_of()?.id)));
         self.sources.extend(copies.flatten());
         let view = self.fs.view();
@@ -310,12 +380,18 @@ impl Run {
 
     /// A root counts each inode of its versions. It does so once, if files only come and go.
     fn compare_counts(&self) {
+        let is_merged = self.fs.view().snapshot_counts().unwrap().merging == 0;
+        if self.is_new && is_merged {
+            let (saved, counted) = (saved_bytes(&self.fs), counts(&self.fs, "/")[3]);
+            assert!(saved <= counted, "{saved} bytes are saved, and {counted} are counted");
+        }
         for root in self.fs.view().snapshottable(&self.fs.hdfs()).unwrap() {
             let (live, mut inodes) = (copy::copy(&self.fs, &root.path), BTreeMap::new());
             let copies = self.taken.iter().filter(|it| it.root == root.path).map(|it| &it.copy);
-            let mut blocks = BTreeMap::new();
+            let (mut blocks, mut contents) = (BTreeMap::new(), BTreeSet::new());
             for node in copies.chain([&live]).flat_map(Copy::values) {
                 inodes.insert(node.status.inode, &node.status);
+                contents.insert((node.status.inode, node.content.as_slice()));
                 for (id, length) in &node.blocks {
                     let space = blocks.entry(id).or_insert(0);
                     *space = (length * u64::from(node.status.replication)).max(*space);
@@ -325,10 +401,15 @@ impl Run {
             let length = inodes.values().map(|it| it.length).sum();
             let space = inodes.values().map(|it| it.length * u64::from(it.replication)).sum();
             let found = counts(&self.fs, &root.path);
-            if self.is_simple {
+            if self.mix == Mix::Simple && is_merged {
                 assert_eq!(found, [inodes.len() as u64 - files, files, length, space]);
             }
             assert!(found[1] >= files && found[3] >= blocks.values().sum(), "{found:?} {blocks:?}");
+            assert!(found[0] + found[1] >= inodes.len() as u64, "{found:?} {inodes:?}");
+            assert!(
+                !self.is_new || found[3] >= distinct_bytes(&contents),
+                "{found:?} {contents:?}"
+            );
         }
     }
 
@@ -360,16 +441,30 @@ impl Run {
     }
 }
 
-fn run(rng: TestRng, is_simple: bool, keeps_deleted: bool) {
+/// The bytes of the versions of inline files, where those of one file share their starts.
+fn distinct_bytes(contents: &BTreeSet<(u64, &[u8])>) -> u64 {
+    let all: usize = contents.iter().map(|(_, bytes)| bytes.len()).sum();
+    let pairs = contents.iter().zip(contents.iter().skip(1)).filter(|(a, b)| a.0 == b.0);
+    let shared = pairs.map(|(a, b)| a.1.iter().zip(b.1).take_while(|(a, b)| a == b).count());
+    (all - shared.sum::<usize>()) as u64
+}
+
+fn run(rng: TestRng, mix: Mix, keeps_deleted: bool) {
     let fs = formed(keeps_deleted);
     let (log, taken, sources) = Default::default();
-    let mut run = Run { fs, rng, log, taken, sources, is_simple, more_moves: 0 };
+    let mut run = Run { fs, rng, log, taken, sources, mix, is_new: false, more_moves: 0 };
+    // Some histories stay at format 5.
+    let raised_at = run.below(2) * run.below(200);
+    run.is_new = raised_at == 0;
     run.more_moves = 40 * run.below(2);
     for root in if run.below(8) == 0 { &["/"][..] } else { &ROOTS } {
         run.mutate(mkdirs(&join(root, "a/b")));
         run.mutate(allow(root));
     }
     for step in 0..150 {
+        if step == raised_at {
+            run.apply(Op::RaiseFormat(Format::V6)).unwrap();
+        }
         run.step();
         run.compare();
         if step % 10 == 0 {
@@ -385,7 +480,7 @@ fn run(rng: TestRng, is_simple: bool, keeps_deleted: bool) {
     assert!(batched == run.fs.rows, "the rows depend on batches");
 
     if run.below(2) == 0 {
-        let mut imported = Fs::formed(Some(Format::V5), run.fs.settings.clone());
+        let mut imported = Fs::formed(Some(run.fs.view().format()), run.fs.settings.clone());
         imported.now = run.fs.now;
         imported.import(&run.fs);
         run.fs = imported;
@@ -408,7 +503,7 @@ proptest! {
 
     #[test]
     fn snapshots_stay_equal_to_full_copies(rng in rng(), keeps_deleted: bool) {
-        run(rng, false, keeps_deleted);
+        run(rng, Mix::All, keeps_deleted);
     }
 }
 
@@ -417,6 +512,11 @@ proptest! {
 
     #[test]
     fn a_root_counts_each_inode_of_its_versions_once(rng in rng(), keeps_deleted: bool) {
-        run(rng, true, keeps_deleted);
+        run(rng, Mix::Simple, keeps_deleted);
+    }
+
+    #[test]
+    fn shared_contents_keep_their_bytes_and_are_counted(rng in rng(), keeps_deleted: bool) {
+        run(rng, Mix::Inline, keeps_deleted);
     }
 }
