@@ -36,6 +36,9 @@ pub(crate) struct Datanode {
     pub failed_volumes: u32,
     /// The time of its last heartbeat, or of its registration.
     pub last_seen: Instant,
+    /// Like `last_seen`, but a lifeline counts too. That proves only that it runs: its reports may
+    /// be held up.
+    last_contact: Instant,
     /// The time of its last registration.
     pub registered: Instant,
     /// The time of its first registration with its present IP address.
@@ -90,6 +93,7 @@ impl Datanode {
             transfers: 0,
             failed_volumes: 0,
             last_seen: now,
+            last_contact: now,
             registered: now,
             at_address_since: now,
             is_outside: false,
@@ -118,7 +122,7 @@ impl Datanode {
         self.registration = registration;
         self.may_skip_report = self.last_report == Some(self.last_seen)
             || (self.may_skip_report && self.registered == self.last_seen);
-        (self.last_seen, self.registered) = (now, now);
+        (self.last_seen, self.last_contact, self.registered) = (now, now, now);
         (self.is_reported, self.is_replaced, self.must_register) = (false, false, false);
         self.has_failed = false;
         self.keys_sent = None;
@@ -134,8 +138,8 @@ impl Datanode {
         self.may_skip_report && !self.is_reported && now >= self.registered + STALE_AFTER
     }
 
-    pub fn heartbeat(&mut self, transfers: u32, now: Instant) {
-        (self.transfers, self.last_seen, self.is_replaced) = (transfers, now, false);
+    pub fn contact(&mut self, transfers: u32, now: Instant) {
+        (self.transfers, self.last_contact, self.is_replaced) = (transfers, now, false);
     }
 
     /// Applies the settings. Entries with a port come before those without.
@@ -154,7 +158,7 @@ impl Datanode {
     }
 
     pub fn silence(&self, now: Instant) -> Duration {
-        now.saturating_duration_since(self.last_seen)
+        now.saturating_duration_since(self.last_contact)
     }
 
     /// Whether it was silent for so long that it is dead until it registers again.
@@ -176,7 +180,9 @@ impl Datanode {
 
     /// Returns the times at which its silence makes it stale and dead.
     pub fn deadlines(&self) -> impl Iterator<Item = Instant> {
-        [STALE_AFTER, self.dead_after].into_iter().filter_map(|own| self.last_seen.checked_add(own))
+        [STALE_AFTER, self.dead_after]
+            .into_iter()
+            .filter_map(|own| self.last_contact.checked_add(own))
     }
 
     pub fn standing(&self, now: Instant) -> Standing {

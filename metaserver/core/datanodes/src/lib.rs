@@ -15,6 +15,7 @@
 //! - [`placement`]: chooses storages for a new block. Pure.
 //! - [`storage_types`]: which types these storages may have. Pure.
 //! - `locality`: how far a client is from a DataNode. Pure.
+//! - [`slow`]: what DataNodes report about slow peers and disks. Pure.
 //! - [`report`]: decodes the block lists of full reports. Pure.
 
 mod block_scan;
@@ -38,6 +39,7 @@ pub mod replicas;
 pub mod report;
 mod reservations;
 mod rules;
+pub mod slow;
 mod state;
 mod storage_numbers;
 pub mod storage_types;

@@ -12,7 +12,7 @@ use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODE_REPLICAS, MAX_DATANODES};
 
 use crate::block_set::BlockSet;
 use crate::datanode::{Datanode, STALE_AFTER};
-use crate::fleet::Fleet;
+use crate::fleet::{Fleet, Index};
 use crate::leases::ReportLeases;
 use crate::leftovers::{Inventory, Leftovers, Sweep};
 use crate::orders::{Leadership, Orders};
@@ -228,19 +228,33 @@ impl State {
     pub fn heartbeat(
         &mut self,
         uuid: &str,
-        mut reports: Vec<StorageReport>,
+        reports: Vec<StorageReport>,
         transfers: u32,
         failed_volumes: u32,
         now: Instant,
     ) -> Result<(), NotRegistered> {
+        let index = self.contact(uuid, reports, transfers, failed_volumes, now)?;
+        self.datanodes.at_mut(index).ok_or(NotRegistered)?.last_seen = now;
+        self.reservations.heartbeat(index);
+        Ok(())
+    }
+
+    /// Records what heartbeats and lifelines have in common.
+    pub fn contact(
+        &mut self,
+        uuid: &str,
+        mut reports: Vec<StorageReport>,
+        transfers: u32,
+        failed_volumes: u32,
+        now: Instant,
+    ) -> Result<Index, NotRegistered> {
         let datanode = self.datanodes.get_mut(uuid).ok_or(NotRegistered)?;
         if datanode.must_register || datanode.has_failed || datanode.has_timed_out(now) {
             return Err(NotRegistered);
         }
-        datanode.heartbeat(transfers, now);
+        datanode.contact(transfers, now);
         datanode.failed_volumes = failed_volumes;
         let index = datanode.index;
-        self.reservations.heartbeat(index);
 
         let count = reports.len();
         reports.retain(|report| report.storage.len() <= MAX_NAME);
@@ -273,7 +287,7 @@ impl State {
             tracing::warn!(?storages, "storages have failed or are missing, with their replicas");
         }
         self.retire(gone);
-        Ok(())
+        Ok(index)
     }
 
     pub fn forget_replaced(&mut self, now: Instant) {

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::datanodes::{self, percent};
 use crate::facts::Facts;
-use crate::{snapshots, top_users};
+use crate::{slow, snapshots, top_users};
 
 const NAMESYSTEM_CLASS: &str = "org.apache.hadoop.hdfs.server.namenode.FSNamesystem";
 const NAMENODE_CLASS: &str = "org.apache.hadoop.hdfs.server.namenode.NameNode";
@@ -46,6 +46,8 @@ fn status(facts: &Facts) -> Attributes {
         "NNRole": "NameNode",
         "HostAndPort": facts.addresses.rpc(),
         "SecurityEnabled": facts.is_secure,
+        "SlowPeersReport": slow::peers(&facts.slowest),
+        "SlowDisksReport": slow::disks(&facts.slowest),
     })]
 }
 

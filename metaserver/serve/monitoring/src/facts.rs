@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use metafs_datanodes::slow::Slowest;
 use metafs_datanodes::{BlockRisks, BlocksStatus, DatanodeInfo};
 use metafs_frontend::{Role, Space};
 use metafs_load::Load;
@@ -67,6 +68,7 @@ pub struct Facts {
     pub pool: Option<BlockPool>,
     pub space: Space,
     pub datanodes: Vec<DatanodeInfo>,
+    pub slowest: Slowest,
     pub total_blocks: u64,
     pub excess_replicas: usize,
     pub blocks: Option<(BlocksStatus, BlockRisks)>,

@@ -13,6 +13,7 @@ mod datanodes;
 mod facts;
 mod jmx;
 mod object_name;
+mod slow;
 mod snapshots;
 #[cfg(test)]
 mod tests;

@@ -25,6 +25,7 @@ fn facts() -> Facts {
         pool: None,
         space: Space { capacity: 0, used: 0, remaining: 0 },
         datanodes: Vec::new(),
+        slowest: Default::default(),
         total_blocks: 0,
         excess_replicas: 0,
         blocks: None,

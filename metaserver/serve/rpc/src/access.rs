@@ -60,6 +60,7 @@ fn callers(protocol: Protocol, method: &str) -> Option<Callers> {
             | "blockReceivedAndDeleted" | "cacheReport" | "errorReport" | "reportBadBlocks"
             | "commitBlockSynchronization"
         ) => Datanodes,
+        (Lifeline, "sendLifeline") => Datanodes,
         (Namenode, "versionRequest") | (HaService, "getServiceStatus") => Users,
         (Namenode,
             "getBlocks" | "getBlockKeys" | "isUpgradeFinalized" | "isRollingUpgrade"

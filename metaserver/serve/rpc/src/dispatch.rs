@@ -112,7 +112,7 @@ async fn handle(call: &mut Call<'_>, mut frame: &[u8]) -> CallResult {
         return Err(RpcError::protocol_version_mismatch(&name, version, Protocol::VERSION));
     }
     if let (Some(directory), Ok(settings)) = (call.backend().groups(), &call.settings)
-        && protocol != Protocol::Datanode
+        && !matches!(protocol, Protocol::Datanode | Protocol::Lifeline)
     {
         Box::pin(call.context.update_groups(directory, settings)).await;
     }

@@ -45,7 +45,7 @@ impl RpcMetrics {
     pub fn buckets_of_clients(&self) -> [u64; CallMetrics::BOUNDS.len()] {
         self.calls.buckets_of(|name| {
             let has = |protocol: Protocol| protocol.methods().iter().any(|own| own.name == name);
-            !has(Protocol::Datanode) || has(Protocol::Client)
+            !(has(Protocol::Datanode) || has(Protocol::Lifeline)) || has(Protocol::Client)
         })
     }
 

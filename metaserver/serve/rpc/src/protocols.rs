@@ -59,6 +59,8 @@ protocols! {
         => ha_protocol::dispatch,
     Datanode "org.apache.hadoop.hdfs.server.protocol.DatanodeProtocol"
         => datanode_protocol::dispatch,
+    Lifeline "org.apache.hadoop.hdfs.server.protocol.DatanodeLifelineProtocol"
+        => datanode_protocol::dispatch_lifeline,
     Namenode "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol"
         => namenode_protocol::dispatch,
     GetUserMappings "org.apache.hadoop.tools.GetUserMappingsProtocol"

@@ -114,6 +114,7 @@ impl Source for Monitored {
             space: Space::for_files(backend),
             excess_replicas: excess.sum(),
             datanodes: known,
+            slowest: datanodes.slowest(Instant::now()),
             total_blocks: datanodes.total_blocks(),
             blocks,
             rpc: self.rpc.clone(),

@@ -8,6 +8,7 @@ pub(crate) mod move_in;
 pub(crate) mod move_out;
 pub(crate) mod network;
 mod objects;
+mod slow;
 mod writes;
 
 use std::net::IpAddr;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::settings::DatanodeSettings;
 use metafs_namespace::storage_type::StorageType;
+use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 use tokio::sync::Notify;
 
@@ -25,6 +27,7 @@ use crate::lock::SlicedLock;
 use crate::lookup::REPORT_TIME;
 use crate::report::ReportError;
 use crate::rules::{self, Condition};
+use crate::slow::SlowReports;
 use crate::state::{FullReport, FullReportError, RegistrationError, State, block};
 use crate::{
     AdminState, Capacity, Commands, DatanodeCounts, DatanodeInfo, Heartbeat, HeartbeatReply,
@@ -49,11 +52,16 @@ pub struct Datanodes {
     pub(crate) state: SlicedLock<State>,
     /// Notified of new replicas. Each one is for the blocks with some ids.
     arrivals: [Notify; 32],
+    slow: Mutex<SlowReports>,
 }
 
 impl Default for Datanodes {
     fn default() -> Self {
-        Self { state: SlicedLock::new(State::new(Instant::now())), arrivals: Default::default() }
+        Self {
+            state: SlicedLock::new(State::new(Instant::now())),
+            arrivals: Default::default(),
+            slow: Mutex::default(),
+        }
     }
 }
 
@@ -102,6 +110,14 @@ impl Datanodes {
         let commands =
             if leads { state.take_commands(uuid, lease, now) } else { Commands::default() };
         Ok(HeartbeatReply { report_lease: lease.unwrap_or(0), commands })
+    }
+
+    /// Keeps a DataNode alive whose heartbeats are held up, and updates its storages.
+    ///
+    /// It ignores a DataNode that has to register: only the answer to a heartbeat can tell it so.
+    pub fn lifeline(&self, uuid: &str, lifeline: Heartbeat, now: Instant) {
+        let Heartbeat { storages, transfers, failed_volumes, .. } = lifeline;
+        let _ = self.state.write().contact(uuid, storages, transfers, failed_volumes, now);
     }
 
     /// Returns whether a DataNode is due to get this version of the block keys, and records that.

@@ -717,3 +717,31 @@ fn a_datanode_that_registers_at_the_end_of_a_report_and_sends_no_other_registers
     datanodes.register(registration("a"), at(42)).unwrap();
     assert!(is_accepted(false, 300));
 }
+
+#[test]
+fn a_lifeline_keeps_a_datanode_alive_but_is_no_heartbeat_and_revives_none() {
+    let start = Instant::now();
+    let datanodes = registered(&["a", "b"], start);
+    let end = start + DEAD_AFTER;
+    datanodes.lifeline("a", heartbeat(&["a", "new"]), start + DEAD_AFTER / 2);
+    datanodes.lifeline("b", heartbeat(&["b"]), end);
+    datanodes.lifeline("unknown", heartbeat(&["c"]), end);
+    assert!(datanodes.datanodes(end).iter().map(|own| own.is_live).eq([true, false]));
+    assert_eq!(datanodes.capacity(end).capacity, 2000);
+    // The deletion of an excess replica waits for a heartbeat of those that keep the block.
+    assert_eq!(datanodes.state.read().datanodes.get("a").unwrap().last_seen, start);
+}
+
+#[test]
+fn a_slow_peer_is_found_by_its_web_port_until_the_report_expires() {
+    let now = Instant::now();
+    let datanodes = registered(&["a", "b", "c"], now);
+    datanodes.register(Registration { http_port: 1, ..registration("b") }, now).unwrap();
+    for (reporter, peer) in [("a", "127.0.0.1:1"), ("a", "nonsense"), ("unknown", "host-c:9864")] {
+        let peers = std::iter::once((peer.to_owned(), crate::slow::PeerLatency::default()));
+        datanodes.report_slow(reporter, peers, std::iter::empty(), now);
+    }
+    let slow = datanodes.slow_datanodes(now);
+    assert!(slow.iter().map(|own| own.registration.uuid.as_str()).eq(["b"]));
+    assert!(datanodes.slow_datanodes(now + crate::slow::VALIDITY).is_empty());
+}

@@ -20,10 +20,11 @@ use crate::proto::hdfs::{
     GetDatanodeReportResponseProto, GetDatanodeStorageReportRequestProto,
     GetDatanodeStorageReportResponseProto, GetFsEcBlockGroupStatsResponseProto,
     GetFsReplicatedBlockStatsResponseProto, GetFsStatsResponseProto,
-    GetServerDefaultsResponseProto, GetStoragePoliciesResponseProto, HaServiceStateResponseProto,
-    ListCacheDirectivesResponseProto, ListCachePoolsResponseProto,
-    ListEncryptionZonesResponseProto, SafeModeActionProto, SetBalancerBandwidthRequestProto,
-    SetSafeModeRequestProto, SetSafeModeResponseProto, UpgradeStatusResponseProto,
+    GetServerDefaultsResponseProto, GetSlowDatanodeReportResponseProto,
+    GetStoragePoliciesResponseProto, HaServiceStateResponseProto, ListCacheDirectivesResponseProto,
+    ListCachePoolsResponseProto, ListEncryptionZonesResponseProto, SafeModeActionProto,
+    SetBalancerBandwidthRequestProto, SetSafeModeRequestProto, SetSafeModeResponseProto,
+    UpgradeStatusResponseProto,
 };
 
 pub(super) async fn server_defaults(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
@@ -215,9 +216,12 @@ pub(super) async fn datanode_storage_report(call: &mut Call<'_>, request: &[u8])
     encode(&GetDatanodeStorageReportResponseProto { datanode_storage_reports })
 }
 
-/// Returns no slow DataNodes: their reports about each other are ignored.
-pub(super) async fn slow_datanode_report(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
-    Ok(Vec::new())
+/// Returns the DataNodes that others have reported as slow.
+pub(super) async fn slow_datanode_report(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
+    let slow = call.backend().datanodes().slow_datanodes(Instant::now());
+    let mut slow = Vec::from_iter(slow.into_iter().map(datanode_info));
+    call.addresses().apply(&mut slow);
+    encode(&GetSlowDatanodeReportResponseProto { datanode_info_proto: slow })
 }
 
 pub(super) async fn upgrade_status(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {

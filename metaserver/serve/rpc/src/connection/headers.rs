@@ -96,6 +96,8 @@ pub(super) fn lane_of(mut frame: &[u8], peer: Peer) -> Lane {
     };
     match names() {
         Some((_, Protocol::Datanode)) if peer.is_datanode() => Lane::Datanodes,
+        // A lifeline must not wait behind the reports that may be holding up the heartbeats.
+        Some((_, Protocol::Lifeline)) if peer.is_datanode() => Lane::Urgent,
         Some((b"renewLease", _) | (_, Protocol::HaService)) => Lane::Urgent,
         _ => Lane::Calls,
     }

@@ -12,6 +12,7 @@
 mod address;
 mod commands;
 mod reports;
+mod slow;
 
 use std::time::{Duration, Instant};
 
@@ -50,6 +51,13 @@ method_table! {
         "errorReport" => error_report,
         "reportBadBlocks" => report_bad_blocks,
         "commitBlockSynchronization" => commit_block_synchronization,
+    }
+}
+
+method_table! {
+    /// Runs a method of `DatanodeLifelineProtocol`.
+    fn dispatch_lifeline {
+        "sendLifeline" => lifeline,
     }
 }
 
@@ -128,6 +136,7 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let uuid = &request.registration.datanode_id.datanode_uuid;
     let (cmds, lease) = match backend.datanodes().heartbeat(uuid, heartbeat, Instant::now()) {
         Ok(HeartbeatReply { report_lease, commands }) => {
+            slow::record(backend.datanodes(), uuid, request.slow_peers, request.slow_disks);
             if commands != Commands::default() {
                 // A leader that was frozen may not know yet that it was replaced.
                 backend.query(Freshness::Confirmed, |_| Ok(())).await?;
@@ -157,8 +166,23 @@ async fn heartbeat(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         rolling_upgrade_status: None,
         rolling_upgrade_status_v2: upgrade,
         full_block_report_lease_id: Some(lease),
-        is_slownode: Some(false),
+        is_slownode: Some(backend.datanodes().is_among_slowest(uuid, Instant::now())),
     })
+}
+
+/// A DataNode sends this from another thread and connection while its heartbeats are overdue.
+async fn lifeline(call: &mut Call<'_>, request: &[u8]) -> CallResult {
+    let request: HeartbeatRequestProto = decode_nested(request)?;
+    check_cluster(call, &request.registration).await?;
+    let lifeline = Heartbeat {
+        transfers: request.xceiver_count(),
+        failed_volumes: request.failed_volumes(),
+        storages: request.reports.into_iter().map(datanodes::storage_report).collect(),
+        ..Heartbeat::default()
+    };
+    let uuid = &request.registration.datanode_id.datanode_uuid;
+    call.backend().datanodes().lifeline(uuid, lifeline, Instant::now());
+    Ok(Vec::new())
 }
 
 /// Longest time after which a DataNode gets unchanged block keys again. An answer may get lost.

@@ -165,6 +165,39 @@ pub(super) const RULES: &[(&str, Rule)] = &[
             remedy: "Keep the keys on DataNodes and clients, which check the names too",
         },
     ),
+    (
+        "dfs.namenode.lifeline.rpc-address*",
+        Differs {
+            unless: "",
+            problem: "The servers take lifelines on the port of the heartbeats, and DataNodes \
+                      send none without an address",
+            remedy: "On the DataNodes, set this key for each server to the address that gets \
+                     their heartbeats",
+        },
+    ),
+    (
+        "dfs.namenode.block-placement-policy.exclude-slow-nodes.enabled
+         dfs.namenode.avoid.read.slow.datanode",
+        Differs {
+            unless: "false",
+            problem: "metafs lists slow DataNodes, but still gives them to readers and writers",
+            remedy: "Watch `hdfs dfsadmin -report -slownodes`, and put such a DataNode into \
+                     maintenance",
+        },
+    ),
+    (
+        "dfs.datanode.outliers.report.interval",
+        Differs {
+            unless: "30m 1800s 1800000 1800000ms",
+            problem: "metafs keeps a report of a slow DataNode or disk for 90 minutes",
+            remedy: "Let the DataNodes report more often than that",
+        },
+    ),
+    (
+        "dfs.datanode.max.nodes.to.report dfs.datanode.max.disks.to.report
+         dfs.namenode.max.slowpeer.collect.nodes",
+        fixed("5"),
+    ),
     ("dfs.checksum.type", fixed("CRC32C")),
     ("dfs.storage.default.policy", fixed("HOT")),
     ("dfs.storage.policy.satisfier.mode", fixed("none")),
@@ -261,6 +294,7 @@ pub(super) const RULES: &[(&str, Rule)] = &[
          dfs.namenode.snapshotdiff.listing.limit dfs.namenode.inotify.*
          dfs.namenode.lease-recheck-interval-ms dfs.namenode.datanode.registration.*
          dfs.block.invalidate.limit dfs.block.misreplication.* dfs.content-summary.*
+         dfs.namenode.slowpeer.collect.interval
          hadoop.caller.context.* hadoop.prometheus.* hadoop.*.configuration.version",
         NotNeeded("it tunes threads, queues, timers or metrics, of which metafs has its own"),
     ),

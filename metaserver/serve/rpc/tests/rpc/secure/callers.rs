@@ -25,7 +25,7 @@ fn assert_denied(client: &mut Client, cause: &str, select: impl Fn(&str, &str) -
 }
 
 fn is_for_datanodes(protocol: &str, _method: &str) -> bool {
-    protocol.ends_with(".DatanodeProtocol")
+    protocol.ends_with(".DatanodeProtocol") || protocol.ends_with(".DatanodeLifelineProtocol")
 }
 
 #[test]
