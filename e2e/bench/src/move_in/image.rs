@@ -81,6 +81,7 @@ pub fn file_body(file: u64, atime: i64) -> Body {
         block_size: BLOCK_SIZE,
         blocks: vec![image::Block { id, stamp, length }],
         holder: None,
+        host: None,
         storage_policy: 0,
         is_striped: false,
     })

@@ -1,6 +1,7 @@
 //! Implements [`Form`] for plain values, and for containers of forms.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use crate::form::{Form, FormError, tail::Nested};
 use crate::version::{Feature, Format};
@@ -11,6 +12,7 @@ impl Form for u32 {}
 impl Form for u64 {}
 impl Form for i64 {}
 impl Form for String {}
+impl Form for IpAddr {}
 impl Form for Format {}
 
 /// An option has the tail of its value.

@@ -6,6 +6,8 @@
 //! The Raft log identifies variants and fields by their position. So new variants go to the end,
 //! and new fields into a tail. `forms.rs` says which format version each of them needs.
 
+use std::net::IpAddr;
+
 use bytes::Bytes;
 use metafs_format::Format;
 use serde::{Deserialize, Serialize};
@@ -301,6 +303,9 @@ pub enum Mutation {
         options: CreateOptions,
         /// The lease holder: the name of a client.
         holder: String,
+        /// See [`crate::inode::OpenFile::host`].
+        #[serde(skip)]
+        host: Option<IpAddr>,
     },
     /// Opens a file for append.
     Append {
@@ -308,6 +313,9 @@ pub enum Mutation {
         holder: String,
         /// Set if a missing file is created (`CreateFlag` CREATE with APPEND).
         create: Option<CreateOptions>,
+        /// See [`crate::inode::OpenFile::host`].
+        #[serde(skip)]
+        host: Option<IpAddr>,
     },
     /// Appends `content` to an open file and closes it.
     Complete {
@@ -485,6 +493,9 @@ pub enum Mutation {
     AppendNewBlock {
         path: String,
         holder: String,
+        /// See [`crate::inode::OpenFile::host`].
+        #[serde(skip)]
+        host: Option<IpAddr>,
     },
     Snapshot(SnapshotOp),
 }

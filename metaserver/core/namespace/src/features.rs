@@ -145,3 +145,6 @@ pub const MOVE_IN: Feature = Feature { format: Format::V5, name: "A move from HD
 
 /// The record and the operations of [`crate::move_out`].
 pub const MOVE_OUT: Feature = Feature { format: Format::V5, name: "The way back to HDFS" };
+
+/// [`crate::inode::OpenFile::host`], and the fields of mutations and edits that set it.
+pub const WRITER_HOST: Feature = Feature { format: Format::V6, name: "The host of a writer" };

@@ -3,6 +3,7 @@
 //! [`metafs_format::Form`] explains the encoding. A tag keeps its meaning for ever. The tags of
 //! the settings are in `settings/rows.rs`.
 
+use metafs_format::tail::Added;
 use metafs_format::{Feature, Form, FormError, form};
 
 use crate::acl::AclEntry;
@@ -20,10 +21,12 @@ use crate::features::{
     COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT,
     OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS,
     SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
+    WRITER_HOST,
 };
 use crate::format_1::heads;
-use crate::inode::{Dentry, Inode};
+use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile};
 use crate::move_in::MoveIn;
+use crate::move_in::follow::{Edit, Edits};
 use crate::move_in::hdfs_tokens::HdfsKey;
 use crate::move_out::{MoveOut, MoveOutPhase};
 use crate::quota::storage_type::{StoredTypeCounts, StoredTypeQuotas};
@@ -58,6 +61,7 @@ form!(Inode {
     5 => types_below since STORAGE_TYPES,
     6 => counts_by_type since STORAGE_TYPES,
     7 => snapshots since SNAPSHOTS,
+    8 => body,
 });
 form!(FileStatus {
     1 => storage_policy since STORAGE_POLICY,
@@ -76,6 +80,8 @@ form!(DatanodeSettings);
 form!(Deletion);
 form!(Dentry);
 form!(Differences);
+form!(Edit { 1 => host since WRITER_HOST });
+form!(Edits { 1 => edits });
 form!(Event);
 form!(EventSettings);
 form!(FileBlock {
@@ -87,6 +93,7 @@ form!(FileBlock {
     6 => lost_from since LOSSES,
 });
 form!(Era { 1 => place, 2 => former since ADOPTION, 3 => ends_lines since PIECES });
+form!(FileBody { 1 => lease });
 form!(FormerHome { 1 => home });
 form!(HdfsKey);
 form!(Home { 1 => place });
@@ -102,6 +109,7 @@ form!(Merge { 1 => refunded since FULL_CHARGES });
 form!(MoveIn);
 form!(MoveOut);
 form!(MoveOutPhase);
+form!(OpenFile { 1 => host since WRITER_HOST });
 form!(ProxyUser);
 form!(RestoreState { 1 => flushed_through since PIECES });
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
@@ -131,6 +139,7 @@ macro_rules! with_content {
             | Op::AtMostOnce(_, _, $content)
             | Op::RemoveSubtree { mutation: $content, .. } => $then,
             Op::SetSettings($content) => $then,
+            Op::Follow($content) => $then,
             Op::RecordUpload($content) => $then,
             Op::CreateBlockPool($content) => $then,
             Op::Blocks(BlockOp::SetSettings($content)) => $then,
@@ -152,7 +161,6 @@ macro_rules! with_content {
             | Op::CloseKept { .. }
             | Op::MergeSnapshots { .. }
             | Op::MoveIn(_)
-            | Op::Follow(_)
             | Op::MoveOut(_)
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
@@ -187,12 +195,13 @@ impl Form for Op {
     #[inline]
     fn needs(&self) -> Option<Feature> {
         match self {
-            Op::Client(caller, _)
-            | Op::AtMostOnce(_, caller, _)
-            | Op::RemoveSubtree { caller, .. }
+            Op::Client(caller, mutation)
+            | Op::AtMostOnce(_, caller, mutation)
+            | Op::RemoveSubtree { caller, mutation, .. }
                 if caller.has_unknown_groups() =>
             {
-                Some(UNKNOWN_GROUPS)
+                let later = mutation.needs().filter(|own| own.format > UNKNOWN_GROUPS.format);
+                later.or(Some(UNKNOWN_GROUPS))
             }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
@@ -212,7 +221,8 @@ impl Form for Op {
             Op::Tokens(TokenOp::LoadHdfs(_) | TokenOp::MissHdfs) => Some(MOVE_IN),
             Op::Tokens(_) => Some(TOKENS),
             Op::MergeSnapshots { .. } => Some(SNAPSHOTS),
-            Op::MoveIn(_) | Op::Follow(_) => Some(MOVE_IN),
+            Op::MoveIn(_) => Some(MOVE_IN),
+            Op::Follow(edits) => edits.needs().or(Some(MOVE_IN)),
             Op::MoveOut(_) => Some(MOVE_OUT),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
@@ -220,7 +230,31 @@ impl Form for Op {
     }
 }
 
+/// Matches the mutations that open a file.
+macro_rules! opening {
+    ($host:pat) => {
+        Mutation::Create { host: $host, .. }
+            | Mutation::Append { host: $host, .. }
+            | Mutation::AppendNewBlock { host: $host, .. }
+    };
+}
+
 impl Form for Mutation {
+    #[inline]
+    fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
+        match self {
+            opening!(host) => Added(WRITER_HOST).write(1, host, out),
+            _ => Ok(()),
+        }
+    }
+
+    fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
+        match self {
+            opening!(host) if tag == 1 => Added(WRITER_HOST).read(host, bytes),
+            _ => Err(FormError::UnknownField(tag)),
+        }
+    }
+
     #[inline]
     fn needs(&self) -> Option<Feature> {
         match self {
@@ -233,6 +267,7 @@ impl Form for Mutation {
                 Some(STORAGE_TYPES)
             }
             Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
+            opening!(Some(_)) => Some(WRITER_HOST),
             Self::AppendNewBlock { .. } => Some(APPEND_NEW_BLOCK),
             Self::Snapshot(_) => Some(SNAPSHOTS),
             Self::SetTypeQuota { .. } => Some(TYPE_QUOTA),
@@ -265,6 +300,32 @@ impl Form for Mutation {
             | Self::NewGenerationStamp { .. }
             | Self::UpdatePipeline { .. }
             | Self::AdoptBlocks(_) => None,
+        }
+    }
+}
+
+/// A body has the tail of its file.
+impl Form for Body {
+    #[inline]
+    fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
+        match self {
+            Self::File(file) | Self::BlockFile(file, _) => file.write_tail(out),
+            Self::Directory(_) => Ok(()),
+        }
+    }
+
+    fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
+        match self {
+            Self::File(file) | Self::BlockFile(file, _) => file.read_field(tag, bytes),
+            Self::Directory(_) => Err(FormError::UnknownField(tag)),
+        }
+    }
+
+    #[inline]
+    fn needs(&self) -> Option<Feature> {
+        match self {
+            Self::File(file) | Self::BlockFile(file, _) => file.needs(),
+            Self::Directory(_) => None,
         }
     }
 }

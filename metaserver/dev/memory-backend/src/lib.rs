@@ -238,6 +238,10 @@ impl Backend for MemoryBackend {
         self.datanodes.restrictions(&View::new(&*self.rows.read())?, Instant::now())
     }
 
+    fn format(&self) -> Format {
+        View::new(&*self.rows.read()).map(|view| view.format()).unwrap_or_default()
+    }
+
     fn is_passive(&self) -> bool {
         self.is_following.load(Ordering::SeqCst)
     }

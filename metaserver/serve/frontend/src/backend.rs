@@ -10,8 +10,8 @@ use metafs_namespace::blocks::{Block, BlockPool};
 use metafs_namespace::events::log::EventPage;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
-    CallId, Caller, ErrorKind, Failure, FsError, Mutation, Reply, Restrictions, Rows, RowsError,
-    Settings, View,
+    CallId, Caller, ErrorKind, Failure, Format, FsError, Mutation, Reply, Restrictions, Rows,
+    RowsError, Settings, View,
 };
 use metafs_types::{Role, SafeMode};
 
@@ -126,6 +126,9 @@ pub trait Backend: HaService + 'static {
     /// Whether a restriction forbids [`metafs_namespace::Action::Serve`], so that even the leader
     /// is a standby. It reads no row.
     fn is_passive(&self) -> bool;
+
+    /// Returns the format version of the cluster. It does not wait for the state machine.
+    fn format(&self) -> Format;
 
     /// Returns the state id: a replicated base plus the log index of the last applied entry.
     ///

@@ -1,7 +1,10 @@
 //! Creates files. Both protocols and the server's own writers do it here, and nowhere else.
 
+use std::net::IpAddr;
+
 use bytes::Bytes;
 use metafs_namespace::command::CreateOptions;
+use metafs_namespace::features::WRITER_HOST;
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::{CallId, Caller, ErrorKind, Failure, FsError, Mutation};
 
@@ -18,8 +21,8 @@ pub struct NewFile {
 /// The state in which a new file appears.
 #[derive(Debug)]
 pub enum Start {
-    /// Empty, and open for writing under the lease of `holder`.
-    Open { holder: String },
+    /// Empty, and open for writing under the lease of `holder`. See [`writer_host`].
+    Open { holder: String, host: Option<IpAddr> },
     /// Closed, with all its bytes inline.
     Closed { content: Bytes },
 }
@@ -46,7 +49,7 @@ impl NewFile {
     ) -> Result<FileStatus, FsError> {
         let Self { path, options, start } = self;
         let mutation = match start {
-            Start::Open { holder } => Mutation::Create { path, options, holder },
+            Start::Open { holder, host } => Mutation::Create { path, options, holder, host },
             Start::Closed { content } => Mutation::PutFile { path, options, content },
         };
         let reply = match route {
@@ -58,6 +61,11 @@ impl NewFile {
         };
         reply.into_opened()
     }
+}
+
+/// Returns the address of a client that opens a file, if the cluster's format can store it.
+pub fn writer_host(backend: &dyn Backend, client: IpAddr) -> Option<IpAddr> {
+    backend.format().has(WRITER_HOST).then_some(client.to_canonical())
 }
 
 /// Checks a request without the flag `CREATE`, which may only overwrite.

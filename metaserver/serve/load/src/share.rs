@@ -34,7 +34,7 @@ const DATANODES_WEIGHT: u32 = 1000;
 pub enum Lane {
     /// The ordinary calls of a user.
     Calls,
-    /// The lease renewals and health checks of a user.
+    /// The lease renewals, health checks and lifelines of a user.
     Urgent,
     /// The requests of a user for the web UI and for `/jmx`.
     Pages,

@@ -69,10 +69,18 @@ impl Call<'_> {
         call_id(self.forwarded()?)
     }
 
+    fn forwarded_ip(&self) -> Option<IpAddr> {
+        field(self.forwarded()?, "clientIp")?.parse().ok()
+    }
+
+    /// The client's own address, also behind a Router. It must not decide any access.
+    pub(crate) fn client_host(&self) -> IpAddr {
+        self.forwarded_ip().unwrap_or(self.context.ip)
+    }
+
     /// The address near which replicas are placed and read. It must not decide any access.
     pub(crate) fn client_ip(&self) -> IpAddr {
-        let forwarded = || field(self.forwarded()?, "clientIp")?.parse().ok();
-        forwarded().unwrap_or_else(|| match self.is_outside() {
+        self.forwarded_ip().unwrap_or_else(|| match self.is_outside() {
             true => self.backend().datanodes().outside_position(self.context.ip),
             false => self.context.ip,
         })

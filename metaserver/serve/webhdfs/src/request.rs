@@ -1,12 +1,13 @@
 //! Decoded requests and their results.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use http::header::{CONTENT_TYPE, HeaderValue, LOCATION};
 use http::{HeaderMap, Response, StatusCode, Uri};
 use metafs_auth::Identity;
-use metafs_frontend::{Backend, Freshness};
+use metafs_frontend::{Backend, Freshness, new_file};
 use metafs_load::Share;
 use metafs_namespace::{Caller, FsError, Settings, path};
 use metafs_ports::Client;
@@ -92,6 +93,10 @@ impl Call<'_> {
 
     pub(crate) fn backend(&self) -> &dyn Backend {
         &*self.server.backend
+    }
+
+    pub(crate) fn writer_host(&self) -> Option<IpAddr> {
+        new_file::writer_host(self.backend(), self.client.peer().ip())
     }
 
     /// Returns a parameter that the operation requires.

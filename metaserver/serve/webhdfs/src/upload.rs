@@ -13,6 +13,7 @@
 //!
 //! If another server becomes the leader meanwhile, this one relays the remaining mutations to it.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,6 +52,7 @@ pub(crate) async fn run(call: Call<'_>, body: Incoming) -> Result<Outcome, WebHd
     let upload = Upload {
         server: Arc::clone(call.server),
         caller: call.caller.clone(),
+        host: call.writer_host(),
         settings: Arc::clone(&call.settings),
         path: call.path.clone(),
         content_length: body.size_hint().exact(),
@@ -93,6 +95,7 @@ enum Operation {
 struct Upload {
     server: Arc<WebHdfsServer>,
     caller: Caller,
+    host: Option<IpAddr>,
     settings: Arc<Settings>,
     path: String,
     content_length: Option<u64>,
@@ -143,9 +146,16 @@ impl Upload {
 
     async fn open(&self, operation: Operation, holder: String) -> Result<FileStatus, FsError> {
         match operation {
-            Operation::Create(options) => self.create(options, Start::Open { holder }).await,
+            Operation::Create(options) => {
+                self.create(options, Start::Open { holder, host: self.host }).await
+            }
             Operation::Append => {
-                let append = Mutation::Append { path: self.path.clone(), holder, create: None };
+                let append = Mutation::Append {
+                    path: self.path.clone(),
+                    holder,
+                    create: None,
+                    host: self.host,
+                };
                 self.mutate(append).await?.into_opened()
             }
         }

@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use metafs_admin_api::{ErrorCode, Followed};
 use metafs_namespace::Op;
+use metafs_namespace::features::WRITER_HOST;
 use metafs_namespace::follow::Edits;
 use metafs_namespace::move_in::{Obstacle, Phase};
 
@@ -20,7 +21,7 @@ pub async fn post(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<(Extension<Routine>, Json<Followed>), AdminError> {
-    let edits: Edits = parse(&body)?;
+    let mut edits: Edits = parse(&body)?;
     let mut followed = position(&admin, edits.namespace_id).await?;
     if followed.is_following && (!edits.edits.is_empty() || edits.known_txid > 0) {
         if followed.lacks_tokens {
@@ -28,6 +29,9 @@ pub async fn post(
             return Err(AdminError::new(ErrorCode::Unavailable, message));
         }
         let (namespace_id, before) = (edits.namespace_id, followed.stopped);
+        if !admin.node()?.format().has(WRITER_HOST) {
+            edits.edits.iter_mut().for_each(|edit| edit.host = None);
+        }
         let proposed = admin.propose(Op::Follow(edits)).await;
         followed = position(&admin, namespace_id).await?;
         if followed.is_following {

@@ -22,8 +22,8 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::events::log::EventPage;
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
-    Action, CallId, Caller, ErrorKind, FsError, Mutation, Op, Reply, Restriction, Restrictions,
-    RowsError, Settings,
+    Action, CallId, Caller, ErrorKind, Format, FsError, Mutation, Op, Reply, Restriction,
+    Restrictions, RowsError, Settings,
 };
 use uuid::Uuid;
 
@@ -362,6 +362,10 @@ impl Backend for RaftBackend {
 
     fn restrictions(&self) -> Result<Restrictions, RowsError> {
         Ok(self.node.restrictions(self.datanodes())?.with(Restriction::Halted, self.is_salvage))
+    }
+
+    fn format(&self) -> Format {
+        self.node.format()
     }
 
     fn is_passive(&self) -> bool {

@@ -16,6 +16,7 @@ use futures::{Stream, stream};
 use metafs_admin_api::{Client, ClientError, ErrorCode, MoveInStatus};
 use metafs_hdfs_storage::directory::{ImageFile, NameDirectory};
 use metafs_move_in::convert::{self, ConvertError, Summary};
+use metafs_namespace::Format;
 
 use crate::cluster_client::{ClusterClient, ServerReport};
 use crate::export::{PART, upload};
@@ -70,8 +71,9 @@ pub async fn run(
     };
     let scratch = options.temp_dir.unwrap_or_else(std::env::temp_dir);
     let progress = Progress::new("opening the image");
-    let shown = progress.clone();
-    let work = tokio::task::spawn_blocking(move || convert(&directory, &image, &scratch, &shown));
+    let (shown, format) = (progress.clone(), status.format_version);
+    let work =
+        tokio::task::spawn_blocking(move || convert(&directory, &image, format, &scratch, &shown));
     let (export, summary) = progress.during(work).await??;
     progress.during(send(cluster, Arc::new(export), &progress)).await?;
     output.confirm(describe(summary))
@@ -118,12 +120,20 @@ fn resumed_image(
 fn convert(
     directory: &NameDirectory,
     image: &ImageFile,
+    format: Format,
     scratch: &Path,
     progress: &Progress,
 ) -> anyhow::Result<(File, Summary)> {
     let advice = || format!("cannot write in {}; choose another --temp-dir", scratch.display());
     let mut export = tempfile::tempfile_in(scratch).with_context(advice)?;
-    match convert::export(directory, image, scratch, &mut |text| progress.set(text), &mut export) {
+    match convert::export(
+        directory,
+        image,
+        format,
+        scratch,
+        &mut |text| progress.set(text),
+        &mut export,
+    ) {
         Ok(summary) => Ok((export, summary)),
         Err(error @ ConvertError::Obstacle { .. }) => {
             Err(anyhow!("{error}. `metactl move-in check` lists all obstacles"))
@@ -214,7 +224,8 @@ mod tests {
         let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../e2e/samples/hdfs/3.5.0");
         let directory = NameDirectory::open(&sample).unwrap();
         let (image, progress) = (directory.newest_image().unwrap(), Progress::new(""));
-        let (_, summary) = convert(&directory, &image, &std::env::temp_dir(), &progress).unwrap();
+        let (_, summary) =
+            convert(&directory, &image, Format::NEWEST, &std::env::temp_dir(), &progress).unwrap();
         let counts = metafs_move_in::check::Survey::at(&image.path, &mut drop).unwrap().counts;
         let text = describe(summary);
         let expected = format!("{} directories, {} files", counts.directories, counts.files);

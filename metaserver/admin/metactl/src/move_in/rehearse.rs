@@ -13,6 +13,7 @@ use metafs_hdfs_storage::directory::{ImageFile, NameDirectory};
 use metafs_hdfs_storage::image::Image;
 use metafs_move_in::convert;
 use metafs_move_in::rehearsal::{Differences, Loader, Report, RowFile, compare};
+use metafs_namespace::Format;
 use metafs_namespace::View;
 
 use super::follow::{HdfsOptions, send_until};
@@ -107,7 +108,14 @@ fn compare_with(
 ) -> anyhow::Result<Report> {
     progress.set(format!("converting {}", image.path.display()));
     let mut loader = Loader::new(scratch).with_context(|| no_room(scratch))?;
-    convert::export(directory, image, scratch, &mut |text| progress.set(text), &mut loader)?;
+    convert::export(
+        directory,
+        image,
+        Format::NEWEST,
+        scratch,
+        &mut |text| progress.set(text),
+        &mut loader,
+    )?;
     let rows = loader.finish()?;
     let mut show = |count| progress.set(format!("compared {count} files and directories"));
     Ok(compare(own, &rows, Image::open(&image.path)?.layout, &mut show)?)

@@ -153,8 +153,7 @@ impl Topology {
         for (uuid, blocks) in &mut self.leaving {
             let holder = holders.iter().find(|holder| state.uuid(holder) == uuid);
             let needs = stored.zip(holder).is_some_and(|(stored, holder)| {
-                // As in HDFS, a file with very many replicas does not hold up a small cluster.
-                let enough = stored.replication.min(round.default_replication.max(3));
+                let enough = rules::enough_to_leave(stored.replication, round.default_replication);
                 rules::needs(&stored.block, enough, holders, holder)
             });
             blocks.set(id, needs);

@@ -30,6 +30,23 @@ impl Datanodes {
         state.awaits_reports(now) && !state.first_added.contains(id)
     }
 
+    /// Whether a DataNode waits for this block to be decommissioned, or to enter maintenance.
+    pub fn holds_up_leaving(
+        &self,
+        block: &FileBlock,
+        replication: u16,
+        default_replication: u16,
+        now: Instant,
+    ) -> bool {
+        let state = self.state.read();
+        let holders = state.holders(block.block.id, now);
+        let enough = rules::enough_to_leave(block.replication(replication), default_replication);
+        holders.iter().any(|holder| {
+            rules::needs(block, enough, &holders, holder)
+                && state.storage(holder.storage).is_some_and(|(own, _)| !own.orders.is_drained)
+        })
+    }
+
     /// Whether this leader has added a block, and no DataNode has reported it as finalized since.
     pub fn is_unconfirmed(&self, id: u64) -> bool {
         self.state.read().unconfirmed.contains(id)

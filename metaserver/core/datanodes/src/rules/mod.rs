@@ -349,6 +349,11 @@ fn least_useful(holders: &[&Holder], replication: usize, policy: StoragePolicy) 
     (0..holders.len()).min_by_key(|index| usefulness(holders[*index])).unwrap_or_default()
 }
 
+/// As in HDFS, a file with very many replicas does not hold up a small cluster.
+pub(crate) fn enough_to_leave(replication: u16, default_replication: u16) -> u16 {
+    replication.min(default_replication.max(3))
+}
+
 /// Whether a block keeps the DataNode of `leaving` from being stopped.
 ///
 /// `enough`: so many replicas elsewhere allow a DataNode to leave for good.

@@ -48,7 +48,8 @@ impl Cluster {
             replication,
             block_size: 1 << 20,
         };
-        let created = self.mutate(Mutation::Create { path: path(id), options, holder: holder() });
+        let created =
+            self.mutate(Mutation::Create { path: path(id), options, holder: holder(), host: None });
         let Ok(Reply::Opened(status)) = created else { panic!("{created:?}") };
         let (inode, pipeline) = (status.inode, self.targets(datanodes));
         let add = Mutation::AddBlock {
@@ -76,7 +77,7 @@ impl Cluster {
         let mut datanodes: Vec<_> =
             self.known().locations(&previous, self.now).iter().map(number).collect();
         datanodes.retain(|number| self.datanodes[*number].serves(previous));
-        let append = Mutation::Append { path, holder: holder(), create: None };
+        let append = Mutation::Append { path, holder: holder(), create: None, host: None };
         if datanodes.is_empty() || !self.is_cleared() || self.mutate(append).is_err() {
             return None;
         }

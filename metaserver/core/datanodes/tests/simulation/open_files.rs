@@ -10,7 +10,9 @@ use crate::cluster::{Cluster, DEAD_AFTER};
 /// Writes a file to the first DataNode, and opens it for an append.
 fn reopened(cluster: &mut Cluster) -> u64 {
     let id = cluster.write(1, &[0], false);
-    cluster.mutate(Mutation::Append { path: path(id), holder: "c".into(), create: None }).unwrap();
+    cluster
+        .mutate(Mutation::Append { path: path(id), holder: "c".into(), create: None, host: None })
+        .unwrap();
     id
 }
 

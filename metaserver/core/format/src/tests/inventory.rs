@@ -189,9 +189,22 @@ fn no_stored_or_sent_form_changes_without_a_format_version() {
     );
 }
 
-/// The variants whose `impl Form` passes the tail of their content on.
-const VARIANTS_WITH_TAIL: [&str; 4] =
-    ["Op 01 SetSettings", "Op 09 RecordUpload", "Op 14 CreateBlockPool", "Reply 02 Opened"];
+/// The variants whose `impl Form` writes a tail, or passes that of their content on.
+const VARIANTS_WITH_TAIL: [&str; 13] = [
+    "Body 00 File",
+    "Body 02 BlockFile",
+    "Mutation 02 Create",
+    "Mutation 03 Append",
+    "Mutation 32 AppendNewBlock",
+    "Op 00 Client",
+    "Op 01 SetSettings",
+    "Op 05 AtMostOnce",
+    "Op 09 RecordUpload",
+    "Op 10 RemoveSubtree",
+    "Op 14 CreateBlockPool",
+    "Op 25 Follow",
+    "Reply 02 Opened",
+];
 
 /// Finds the fields that compile, but would be lost: no tail lists them, or the value around them.
 fn lost_fields(lines: &BTreeSet<String>) -> Vec<String> {

@@ -59,8 +59,12 @@ fn add_block_file(rows: &mut MemoryRows) {
     };
     apply(rows, Op::CreateBlockPool(Box::new(pool))).unwrap();
     let (path, holder) = ("/blocks".to_owned(), "b".to_owned());
-    let create =
-        Mutation::Create { path: path.clone(), options: options(), holder: holder.clone() };
+    let create = Mutation::Create {
+        path: path.clone(),
+        options: options(),
+        holder: holder.clone(),
+        host: None,
+    };
     let Reply::Opened(status) = mutate(rows, create).unwrap() else { panic!("not opened") };
     let inode = status.inode;
     let add = Mutation::AddBlock {
@@ -87,7 +91,12 @@ fn filled() -> MemoryRows {
         mutate(&mut rows, put).unwrap();
     }
     add_block_file(&mut rows);
-    let open = Mutation::Create { path: "/open".into(), options: options(), holder: "c".into() };
+    let open = Mutation::Create {
+        path: "/open".into(),
+        options: options(),
+        holder: "c".into(),
+        host: None,
+    };
     mutate(&mut rows, open).unwrap();
     let attribute = Mutation::SetXAttr {
         path: "/d".into(),

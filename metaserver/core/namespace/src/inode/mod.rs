@@ -4,6 +4,7 @@ pub(crate) mod layout;
 #[cfg(test)]
 pub(crate) mod test_inodes;
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -116,6 +117,9 @@ pub struct OpenFile {
     pub holder: String,
     /// Whether it was opened for append: then abandoning it keeps the file.
     pub append: bool,
+    /// The address of the client that has opened it, if that is known.
+    #[serde(skip)]
+    pub host: Option<IpAddr>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

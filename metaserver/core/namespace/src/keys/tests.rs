@@ -40,7 +40,7 @@ fn file() -> Inode {
             length: 300,
             replication: 3,
             block_size: 128 << 20,
-            lease: Some(OpenFile { holder: "c1".into(), append: true }),
+            lease: Some(OpenFile { holder: "c1".into(), append: true, host: None }),
         }),
     }
 }

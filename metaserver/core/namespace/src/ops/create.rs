@@ -97,7 +97,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             length: content.len() as u64,
             replication: options.replication,
             block_size: options.block_size,
-            lease: holder.map(|holder| OpenFile { holder: holder.clone(), append: false }),
+            lease: holder.map(|holder| OpenFile {
+                holder: holder.clone(),
+                append: false,
+                host: None,
+            }),
         };
         match &replaced {
             Some(inode) => {

@@ -4,6 +4,7 @@
 //! Leases have three tables: the lease by holder, its open files, and the holders by their last
 //! renewal. The last one finds the oldest lease with one read.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use crate::batch::{Actor, Batch};
@@ -123,8 +124,30 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<(), RowsError> {
         self.open_lease(holder, id)?;
         self.overlay.edit(id)?.file_mut()?.lease =
-            Some(OpenFile { holder: holder.to_owned(), append });
+            Some(OpenFile { holder: holder.to_owned(), append, host: None });
         Ok(())
+    }
+
+    /// Records the address of the client that has a file open.
+    pub(crate) fn set_host(&mut self, id: u64, host: Option<IpAddr>) -> Result<(), RowsError> {
+        if host.is_some()
+            && let Some(open) = &mut self.overlay.edit(id)?.file_mut()?.lease
+        {
+            open.host = host;
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::set_host`], for the file that a reply reports as opened. Returns the reply.
+    pub(crate) fn opened_from(
+        &mut self,
+        host: Option<IpAddr>,
+        reply: Reply,
+    ) -> Result<Reply, Failure> {
+        if let Reply::Opened(status) = &reply {
+            self.set_host(status.inode, host)?;
+        }
+        Ok(reply)
     }
 
     /// Checks whether `client` may open a file: it must be closed, or its lease older than the soft

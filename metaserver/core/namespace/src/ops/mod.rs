@@ -103,14 +103,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Mutation::PutFile { path, options, content } => {
                 self.create(actor, path, options, content, None)
             }
-            Mutation::Create { path, options, holder } => {
-                self.create(actor, path, options, &Bytes::new(), Some(holder))
+            Mutation::Create { path, options, holder, host } => {
+                let reply = self.create(actor, path, options, &Bytes::new(), Some(holder))?;
+                self.opened_from(*host, reply)
             }
-            Mutation::Append { path, holder, create } => {
-                self.append(actor, path, holder, create.as_ref(), append::Start::InLastBlock)
+            Mutation::Append { path, holder, create, host } => {
+                let reply =
+                    self.append(actor, path, holder, create.as_ref(), append::Start::InLastBlock)?;
+                self.opened_from(*host, reply)
             }
-            Mutation::AppendNewBlock { path, holder } => {
-                self.append(actor, path, holder, None, append::Start::InNewBlock)
+            Mutation::AppendNewBlock { path, holder, host } => {
+                let reply = self.append(actor, path, holder, None, append::Start::InNewBlock)?;
+                self.opened_from(*host, reply)
             }
             Mutation::Complete { path, inode, holder, content } => {
                 self.complete(actor, path, *inode, holder, content)

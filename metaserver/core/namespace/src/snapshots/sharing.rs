@@ -120,7 +120,7 @@ impl FileBlock {
 
     /// The largest replication that the block has in its file or in a snapshot.
     #[inline]
-    pub(crate) fn replication(&self, of_file: u16) -> u16 {
+    pub fn replication(&self, of_file: u16) -> u16 {
         let Some(shares) = &self.sharing.0 else { return of_file };
         let of_copy = shares.copied_to.map(|(_, replication)| replication);
         self.holds().map(|hold| hold.replication).chain(of_copy).fold(of_file, u16::max)

@@ -15,7 +15,12 @@ fn prepare() -> (Fs, Adoption) {
 fn prepare_in(mut fs: Fs, path: &str) -> (Fs, Adoption) {
     fs.apply(Op::CreateBlockPool(Box::new(block_pool()))).unwrap();
     fs.must(put("/d/f", "hello"));
-    fs.must(Mutation::Create { path: path.into(), options: options(), holder: "m".into() });
+    fs.must(Mutation::Create {
+        path: path.into(),
+        options: options(),
+        holder: "m".into(),
+        host: None,
+    });
     let temporary = fs.status(path).unwrap().inode;
     let Reply::BlockAdded(added) = fs.must(Mutation::AddBlock {
         path: path.into(),
@@ -54,7 +59,8 @@ fn a_file_keeps_its_status_when_it_adopts_blocks() {
 #[test]
 fn a_file_that_has_changed_or_is_open_stays_inline() {
     let (_, Adoption { path, inode, .. }) = prepare();
-    let open = Mutation::Append { path: path.clone(), holder: "c".into(), create: None };
+    let open =
+        Mutation::Append { path: path.clone(), holder: "c".into(), create: None, host: None };
     let truncate = Mutation::Truncate { path: path.clone(), length: 4 };
     let complete = Mutation::Complete { path, inode, holder: "c".into(), content: "!".into() };
     for (changes, error) in [

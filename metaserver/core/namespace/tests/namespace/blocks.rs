@@ -34,11 +34,16 @@ pub fn added(reply: Reply) -> AddedBlock {
 
 pub fn create(fs: &mut Fs, path: &str) -> u64 {
     let options = CreateOptions { block_size: BLOCK_SIZE, replication: 2, ..options() };
-    opened(fs.must(Mutation::Create { path: path.into(), options, holder: "c".into() }))
+    opened(fs.must(Mutation::Create { path: path.into(), options, holder: "c".into(), host: None }))
 }
 
 pub fn append(fs: &mut Fs, path: &str) -> u64 {
-    opened(fs.must(Mutation::Append { path: path.into(), holder: "c".into(), create: None }))
+    opened(fs.must(Mutation::Append {
+        path: path.into(),
+        holder: "c".into(),
+        create: None,
+        host: None,
+    }))
 }
 
 fn pipeline(datanode: &str) -> Vec<Target> {
@@ -426,7 +431,8 @@ fn new_blocks_need_quota_for_all_that_they_may_contain() {
     let summary = fs.view().content_summary(&fs.hdfs(), "/q").unwrap();
     assert_eq!(summary.space_consumed, 60);
     fs.must(quota("/q", QuotaChange::Keep, QuotaChange::Set(150)));
-    let append = Mutation::Append { path: "/q/f".into(), holder: "c".into(), create: None };
+    let append =
+        Mutation::Append { path: "/q/f".into(), holder: "c".into(), create: None, host: None };
     assert_eq!(fs.mutate(append).unwrap_err().kind, ErrorKind::DsQuotaExceeded);
 }
 
@@ -435,7 +441,12 @@ fn huge_block_sizes_do_not_overflow_the_counters() {
     let mut fs = with_pool();
     let create = |fs: &mut Fs, path: &str, block_size| {
         let options = CreateOptions { block_size, replication: 1, ..options() };
-        opened(fs.must(Mutation::Create { path: path.into(), options, holder: "c".into() }))
+        opened(fs.must(Mutation::Create {
+            path: path.into(),
+            options,
+            holder: "c".into(),
+            host: None,
+        }))
     };
     let inode = create(&mut fs, "/max", u64::MAX);
     assert_eq!(fs.mutate(add(inode, None)).unwrap_err().kind, ErrorKind::DsQuotaExceeded);

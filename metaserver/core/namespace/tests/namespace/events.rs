@@ -31,7 +31,12 @@ fn events_of(fs: &mut Fs, op: Op) -> Vec<String> {
 #[test]
 fn each_change_has_the_events_of_hdfs_with_real_paths() {
     let mut fs = with_events();
-    let append = Mutation::Append { path: "/x/b/f".into(), holder: "writer".into(), create: None };
+    let append = Mutation::Append {
+        path: "/x/b/f".into(),
+        holder: "writer".into(),
+        create: None,
+        host: None,
+    };
     let concat = Mutation::Concat { target: "/a/b/f".into(), sources: vec!["/a/b/g".into()] };
     let undelete =
         Undelete { id: 1, path: None, target: Some("/y/z".into()), create_parents: true };

@@ -6,11 +6,11 @@ use metafs_namespace::{ErrorKind, Op, Reply, Settings};
 use crate::fs::*;
 
 fn create(path: &str, holder: &str) -> Mutation {
-    Mutation::Create { path: path.into(), options: options(), holder: holder.into() }
+    Mutation::Create { path: path.into(), options: options(), holder: holder.into(), host: None }
 }
 
 fn append(path: &str, holder: &str) -> Mutation {
-    Mutation::Append { path: path.into(), holder: holder.into(), create: None }
+    Mutation::Append { path: path.into(), holder: holder.into(), create: None, host: None }
 }
 
 fn complete(inode: u64, holder: &str, content: &'static str) -> Mutation {

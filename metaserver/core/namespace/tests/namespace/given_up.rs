@@ -13,7 +13,8 @@ fn give_up(block: Block) -> Op {
 
 #[test]
 fn a_file_keeps_its_other_blocks_also_if_the_command_is_repeated() {
-    let reopen = Mutation::Append { path: "/d/f".into(), holder: "c".into(), create: None };
+    let reopen =
+        Mutation::Append { path: "/d/f".into(), holder: "c".into(), create: None, host: None };
     for (open, length) in
         [(reopen, 50), (Mutation::Truncate { path: "/d/f".into(), length: 120 }, 20)]
     {

@@ -50,8 +50,8 @@ fn mutations(at: &str) -> Vec<Mutation> {
         Mutation::SetTimes { path: path(), mtime: Some(1), atime: None },
         Mutation::Truncate { path: path(), length: 99 },
         Mutation::RecoverLease { path: path(), holder: holder() },
-        Mutation::AppendNewBlock { path: path(), holder: holder() },
-        Mutation::Append { path: path(), holder: holder(), create: None },
+        Mutation::AppendNewBlock { path: path(), holder: holder(), host: None },
+        Mutation::Append { path: path(), holder: holder(), create: None, host: None },
         Mutation::Concat { target: path(), sources: vec!["/own/f".into()] },
         Mutation::Concat { target: "/own/f".into(), sources: vec![path()] },
     ];
@@ -60,8 +60,13 @@ fn mutations(at: &str) -> Vec<Mutation> {
         all.extend([
             Mutation::SetReplication { path: path(), replication },
             Mutation::PutFile { path: path(), options: options(), content: "a".into() },
-            Mutation::Create { path: path(), options: options(), holder: holder() },
-            Mutation::Append { path: path(), holder: holder(), create: Some(options()) },
+            Mutation::Create { path: path(), options: options(), holder: holder(), host: None },
+            Mutation::Append {
+                path: path(),
+                holder: holder(),
+                create: Some(options()),
+                host: None,
+            },
         ]);
     }
     for mode in [RenameMode::Legacy, RenameMode::Overwrite, RenameMode::ToTrash] {
@@ -138,8 +143,12 @@ fn a_listing_does_not_compare_its_entries_with_a_hidden_name() {
 #[test]
 fn a_quota_does_not_tell_a_writer_where_its_file_was_moved() {
     let (mut fs, path, holder) = (with_top(0o700), "/own/open".to_owned(), "client".to_owned());
-    let create =
-        Mutation::Create { path: path.clone(), options: options(), holder: holder.clone() };
+    let create = Mutation::Create {
+        path: path.clone(),
+        options: options(),
+        holder: holder.clone(),
+        host: None,
+    };
     fs.as_user("bob", create).unwrap();
     let inode = fs.status(&path).unwrap().inode;
     fs.must(rename(&path, HIDDEN[0], RenameMode::Legacy));

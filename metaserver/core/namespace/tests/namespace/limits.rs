@@ -108,7 +108,12 @@ fn names_of_lease_holders_have_a_limit() {
     let holder = "h".repeat(1 << 20);
     for mutation in [
         Mutation::RenewLease { holder: holder.clone() },
-        Mutation::Create { path: "/f".into(), options: options(), holder: holder.clone() },
+        Mutation::Create {
+            path: "/f".into(),
+            options: options(),
+            holder: holder.clone(),
+            host: None,
+        },
         Mutation::Abandon { path: "/f".into(), inode: 1, holder },
     ] {
         let error = fs.mutate(mutation).unwrap_err();
@@ -227,7 +232,12 @@ fn files_without_a_path_are_not_found_by_id() {
     fs.must(mkdirs(&deep("a")));
     fs.must(mkdirs(&deep("b")));
     let file = format!("{}/f", deep("a"));
-    fs.must(Mutation::Create { path: file.clone(), options: options(), holder: "c".into() });
+    fs.must(Mutation::Create {
+        path: file.clone(),
+        options: options(),
+        holder: "c".into(),
+        host: None,
+    });
     let inode = fs.status(&file).unwrap().inode;
     fs.must(rename("/a", &format!("{}/a", deep("b")), RenameMode::NoReplace));
     let complete =

@@ -47,7 +47,12 @@ fn source() -> Fs {
     fs.must(put("/gone/f", b"x"));
     // Large enough for a row of its own.
     fs.must(modify_acl("/a/b", default_entries(28, 200)));
-    fs.must(Mutation::Create { path: "/a/open".into(), options: options(), holder: "c".into() });
+    fs.must(Mutation::Create {
+        path: "/a/open".into(),
+        options: options(),
+        holder: "c".into(),
+        host: None,
+    });
     fs.must(Mutation::Delete { path: "/gone".into(), recursive: true });
     fs
 }
@@ -338,6 +343,7 @@ fn restores_from_another_backup_start_afresh() {
         path: "/other/o".into(),
         options: options(),
         holder: "d".into(),
+        host: None,
     });
     let (others, _) = backup(&other);
     for together in [false, true] {

@@ -353,11 +353,13 @@ impl Step {
                 path,
                 options: options(0o644, overwrite, true, 1),
                 holder: holder(&by),
+                host: None,
             },
             Action::Append(path, by, create) => Mutation::Append {
                 path,
                 holder: holder(&by),
                 create: create.then(|| options(0o644, false, true, 1)),
+                host: None,
             },
             Action::Complete(index, right, content) => Mutation::Complete {
                 path: handle(&index)?.path.clone(),

@@ -153,7 +153,7 @@ fn each_overwritten_version_is_kept_but_no_temporary_file_of_a_server() {
     assert_eq!(fs.view().file_end(first).unwrap(), None);
     fs.must(put("/g", "3"));
     fs.must(rename("/g", "/.reserved/raw/f", RenameMode::Overwrite));
-    fs.must(Mutation::Create { path: "/f".into(), options, holder: "c".into() });
+    fs.must(Mutation::Create { path: "/f".into(), options, holder: "c".into(), host: None });
     fs.must(put("/.metafs-move-7", ""));
     fs.must(delete("/.metafs-move-7", false));
     assert_eq!(ids(&fs, &at("/")), [3, 2, 1]);
@@ -457,7 +457,12 @@ pub fn history() -> impl Iterator<Item = Command> {
         put("/p/t/a/f", "1"),
         put("/g", "2"),
         rename("/g", "/p/t/a/f", RenameMode::Overwrite),
-        Mutation::Create { path: "/p/t/open".into(), options: options(), holder: "c".into() },
+        Mutation::Create {
+            path: "/p/t/open".into(),
+            options: options(),
+            holder: "c".into(),
+            host: None,
+        },
         delete("/p/t", true),
         delete("/p", false),
         undelete_part(2, "/p/t/a/f"),

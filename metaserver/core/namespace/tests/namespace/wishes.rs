@@ -89,7 +89,12 @@ fn kept_trees_do_not_age_between_their_backup_and_its_restore() {
 fn settings_that_omit_a_long_lease_limit_close_no_file_at_once() {
     let mut fs =
         Fs::with_settings(Settings { lease_hard_limit_seconds: 86_400, ..Settings::default() });
-    fs.must(Mutation::Create { path: "/f".into(), options: options(), holder: "c".into() });
+    fs.must(Mutation::Create {
+        path: "/f".into(),
+        options: options(),
+        holder: "c".into(),
+        host: None,
+    });
     fs.now += HOUR_MS;
     set(&mut fs, Settings::default());
     assert!(!fs.view().leases_expired(fs.now + 1000).unwrap());
@@ -249,7 +254,12 @@ fn a_repeated_release_spares_a_later_deletion_of_the_same_path() {
 fn a_drill_deletes_no_kept_tree_or_checkpoint_and_closes_no_file() {
     let (mut source, checkpoint) = (source(Format::V5), "/user/ann/.Trash/200101000000");
     source.must(mkdirs(checkpoint));
-    source.must(Mutation::Create { path: "/f".into(), options: options(), holder: "c".into() });
+    source.must(Mutation::Create {
+        path: "/f".into(),
+        options: options(),
+        holder: "c".into(),
+        host: None,
+    });
     let mut fs = Fs::formed(Some(Format::V5), inheriting(in_mode(Recovery), &[]));
     load(&mut fs, &source);
     fs.now += 96 * HOUR_MS;

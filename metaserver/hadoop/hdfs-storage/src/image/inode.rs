@@ -1,5 +1,6 @@
 //! The inodes of an image, with their packed attributes decoded.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use super::Problem;
@@ -43,6 +44,8 @@ pub struct File {
     pub blocks: Vec<Block>,
     /// The client that has the file open.
     pub holder: Option<String>,
+    /// The address of that client.
+    pub host: Option<IpAddr>,
     /// HDFS's id of the policy; 0: none.
     pub storage_policy: u8,
     /// Whether it is erasure coded.
@@ -126,6 +129,7 @@ impl Strings {
             atime: stored.atime,
             block_size: stored.block_size,
             blocks: stored.blocks,
+            host: stored.writer.as_ref().and_then(|writer| writer.host.parse().ok()),
             holder: stored.writer.map(|writer| writer.holder),
             storage_policy: stored.storage_policy.try_into().map_err(|_| invalid(id, "policy"))?,
             is_striped: stored.block_type != 0,

@@ -126,6 +126,8 @@ pub struct Block {
 pub struct Writer {
     #[prost(string, tag = "1")]
     pub holder: String,
+    #[prost(string, tag = "2")]
+    pub host: String,
 }
 
 #[derive(Message)]

@@ -166,7 +166,10 @@ impl<W: Write> Writer<W> {
                     block_size: file.block_size,
                     permission,
                     blocks: file.blocks,
-                    writer: file.holder.map(|holder| messages::Writer { holder }),
+                    writer: file.holder.map(|holder| messages::Writer {
+                        holder,
+                        host: file.host.map(|host| host.to_string()).unwrap_or_default(),
+                    }),
                     acl,
                     xattrs: self.pack_xattrs(xattrs)?,
                     storage_policy: file.storage_policy.into(),

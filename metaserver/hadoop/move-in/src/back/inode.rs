@@ -109,6 +109,7 @@ impl Whole {
                     atime,
                     block_size,
                     blocks: self.blocks.iter().map(block).collect(),
+                    host: lease.as_ref().and_then(|open| open.host),
                     holder: lease.map(|open| open.holder),
                     storage_policy,
                     is_striped: false,

@@ -1,5 +1,7 @@
 //! Converts one inode of an image, unless it is an obstacle.
 
+use std::net::IpAddr;
+
 use metafs_hdfs_storage::image::{self, AclKind, Body, Info};
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
 use metafs_namespace::blocks::{Block, FileBlock, RECOVERY_HOLDER, Recovery};
@@ -63,7 +65,11 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
             let attributes = attributes(inode, file.atime, file.storage_policy).map_err(stops)?;
             let (length, lease, blocks) = match extent {
                 Extent::Live => {
-                    let lease = file.holder.as_deref().map(|it| lease(inode.id, it)).transpose()?;
+                    let lease = file
+                        .holder
+                        .as_deref()
+                        .map(|it| lease(inode.id, it, file.host))
+                        .transpose()?;
                     let recovers = lease.as_ref().is_some_and(|it| it.holder == RECOVERY_HOLDER);
                     (length(inode), lease, blocks(&file.blocks, written_block(inode), recovers))
                 }
@@ -104,13 +110,13 @@ fn blocks(stored: &[image::Block], written: Option<u64>, recovers: bool) -> Vec<
     stored.iter().map(convert).collect()
 }
 
-fn lease(id: u64, holder: &str) -> Result<OpenFile, Flaw> {
+fn lease(id: u64, holder: &str, host: Option<IpAddr>) -> Result<OpenFile, Flaw> {
     if holder.contains('\0') {
         return Err(Flaw::Damaged(format!("the writer of inode {id} has the name {holder:?}")));
     }
     // The NameNode adds a time to its own name.
     let holder = if holder.starts_with(RECOVERY_HOLDER) { RECOVERY_HOLDER } else { holder };
-    Ok(OpenFile { holder: holder.to_owned(), append: true })
+    Ok(OpenFile { holder: holder.to_owned(), append: true, host })
 }
 
 /// `None` for `RAM_DISK`, whose quota has no effect.

@@ -16,13 +16,13 @@ use std::path::Path;
 
 use metafs_hdfs_storage::directory::{DirectoryError, ImageFile, NameDirectory};
 use metafs_hdfs_storage::image::{Body, Image, ImageError, Inode, Parents, ROOT};
-use metafs_namespace::RowsError;
 use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::build::{Builder, Item, Sink};
 use metafs_namespace::export::{Header, Writer};
-use metafs_namespace::features::MOVE_IN;
+use metafs_namespace::features::{MOVE_IN, WRITER_HOST};
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::move_in::MoveIn;
+use metafs_namespace::{Format, RowsError};
 use metafs_sort::Sorter;
 
 use self::ahead::ahead;
@@ -105,6 +105,8 @@ pub struct Summary {
 
 /// Writes the export of an image to `out`. `progress` gets a sentence about the present step.
 ///
+/// `format` is that of the cluster. An older one gets the open files without their hosts.
+///
 /// It sorts in a temporary file in the directory `scratch`, which is as large as the export.
 ///
 /// # Errors
@@ -112,6 +114,7 @@ pub struct Summary {
 pub fn export(
     directory: &NameDirectory,
     file: &ImageFile,
+    format: Format,
     scratch: &Path,
     progress: &mut dyn FnMut(String),
     out: &mut dyn Write,
@@ -121,10 +124,11 @@ pub fn export(
     check_origin(directory, file, &image)?;
     progress("reading the directories of the image".into());
     let parents = image.parents()?;
+    let format = if format.has(WRITER_HOST) { WRITER_HOST.format } else { MOVE_IN.format };
     let mut rows = Rows(Sorter::with_thread(SORT_MEMORY, scratch.to_owned()));
     let converted = add_identity(directory, &image, &mut rows)
-        .and_then(|()| Conversion { image: &image, parents: &parents, progress }.run(rows));
-    let written = converted.and_then(|(rows, summary)| write(rows, summary, progress, out));
+        .and_then(|()| Conversion { image: &image, parents: &parents, format, progress }.run(rows));
+    let written = converted.and_then(|(rows, summary)| write(rows, summary, format, progress, out));
     written.or_else(|flaw| Err(explain(flaw, &image, &parents)?))
 }
 
@@ -202,6 +206,7 @@ fn add_identity(directory: &NameDirectory, image: &Image, rows: &mut Rows) -> Re
 struct Conversion<'a> {
     image: &'a Image,
     parents: &'a Parents,
+    format: Format,
     progress: &'a mut dyn FnMut(String),
 }
 
@@ -254,11 +259,15 @@ impl Conversion<'_> {
     ) -> Result<(), Flaw> {
         let Image { inode_count, last_inode, info, .. } = self.image;
         let (mut inodes, mut done) = (self.image.inodes()?, 0_u64);
+        let keeps_hosts = self.format.has(WRITER_HOST);
         let decode = |batch: &mut Vec<(Inode, Item)>| {
             batch.clear();
             let mut bytes = 0;
             while bytes < BATCH {
-                let Some(inode) = inodes.next().transpose()? else { return Ok(false) };
+                let Some(mut inode) = inodes.next().transpose()? else { return Ok(false) };
+                if !keeps_hosts && let Body::File(file) = &mut inode.body {
+                    file.host = None;
+                }
                 if !(ROOT..=*last_inode).contains(&inode.id) {
                     return Err(Flaw::Damaged(format!("the inode id {} was never used", inode.id)));
                 }
@@ -303,13 +312,14 @@ struct Merged {
 fn write(
     Rows(sorter): Rows,
     summary: Summary,
+    format: Format,
     progress: &mut dyn FnMut(String),
     out: &mut dyn Write,
 ) -> Result<Summary, Flaw> {
     let Summary { directories, files, length, .. } = summary;
     // Leases start again when the import ends, so the export needs no time.
     let header = Header { settings: None, time_ms: 0, directories, files, length, next_inode: 0 };
-    let (mut writer, mut sorted) = (Writer::new(MOVE_IN.format, &header)?, sorter.finish()?);
+    let (mut writer, mut sorted) = (Writer::new(format, &header)?, sorter.finish()?);
     let mut done = 0;
     let merge = |Merged { bytes, lengths }: &mut Merged| {
         bytes.clear();

@@ -1,5 +1,7 @@
 //! Turns a record of a NameNode's edit log into an [`Edit`]. The fields are those of `FSEditLogOp`.
 
+use std::net::IpAddr;
+
 use bytes::Bytes;
 use metafs_hadoop_proto::hdfs::{AclEntryProto, XAttrProto};
 use metafs_hdfs_storage::edits::{FieldError, Fields, Record};
@@ -60,7 +62,8 @@ struct XAttrMessage {
 
 /// A record that metafs cannot apply or understand becomes [`Change::Unsupported`].
 pub fn decode(record: &Record) -> Edit {
-    let mut body = Body { fields: Fields(&record.body), layout: record.layout, call: None };
+    let mut body =
+        Body { fields: Fields(&record.body), layout: record.layout, call: None, host: None };
     let change = match body.change(record.opcode) {
         Ok(Change::At(..) | Change::Token(_)) if !body.fields.0.is_empty() => {
             Err(DecodeError::Unknown("field"))
@@ -78,7 +81,7 @@ pub fn decode(record: &Record) -> Edit {
     });
     // The CRC of a key would reveal 32 of its bits.
     let checksum = if record.opcode == tokens::NEW_KEY { 0 } else { record.checksum };
-    Edit { checksum, call: body.call, change }
+    Edit { checksum, call: body.call, change, host: body.host }
 }
 
 fn pick<T: Copy>(what: &'static str, all: &[T], index: i32) -> Result<T, DecodeError> {
@@ -126,6 +129,7 @@ struct Body<'r> {
     fields: Fields<'r>,
     layout: i32,
     call: Option<CallId>,
+    host: Option<IpAddr>,
 }
 
 impl<'r> Body<'r> {
@@ -212,7 +216,8 @@ impl<'r> Body<'r> {
                 Action::Truncate { length, block: self.compact_blocks()?.pop(), time }
             }
             47 => {
-                let (holder, _machine) = (fields.string()?, fields.string()?);
+                let holder = fields.string()?;
+                self.host = fields.string()?.parse().ok();
                 Action::Append { holder, new_block: fields.u8()? != 0 }
             }
             _ => Action::Set(self.attribute(opcode)?),
@@ -284,7 +289,8 @@ impl<'r> Body<'r> {
             return Err(DecodeError::Unknown("number of blocks"));
         }
         self.acl_and_xattrs(&mut inode)?;
-        let (holder, _machine) = (self.fields.string()?, self.fields.string()?);
+        let holder = self.fields.string()?;
+        self.host = self.fields.string()?.parse().ok();
         let overwrites = self.fields.u8()? != 0;
         inode.file = inode.file.map(|file| NewFile { holder, overwrites, ..file });
         inode.storage_policy = self.storage_policy()?;

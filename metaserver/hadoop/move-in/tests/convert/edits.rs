@@ -14,7 +14,7 @@ use metafs_namespace::move_in::MoveIn;
 use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::xattr::parse_name;
-use metafs_namespace::{Mutation, Op, Rows};
+use metafs_namespace::{Format, Mutation, Op, Rows};
 
 use crate::cluster::Cluster;
 use crate::samples::{PLAIN, Sample};
@@ -91,6 +91,20 @@ fn each_image_with_its_edits_equals_all_later_images() {
             }
         }
     }
+}
+
+#[test]
+fn images_and_edits_bring_the_hosts_of_writers_if_the_format_has_them() {
+    let hosts = |cluster: &Cluster| {
+        let view = cluster.view();
+        let host = |id: u64| view.file_end(id).unwrap()?.file.lease?.host;
+        Vec::from_iter(view.open_files(0).unwrap().into_iter().filter_map(host))
+    };
+    let (mut followed, newest) = (Sample::of(PLAIN)[0].imported(), Sample::newest(PLAIN));
+    followed.follow_until(&newest);
+    assert!(!hosts(&followed).is_empty());
+    assert_eq!(hosts(&followed), hosts(&newest.imported()));
+    assert!(hosts(&Cluster::following(&newest.export_for(Format::V5).unwrap().0)).is_empty());
 }
 
 #[test]
@@ -204,7 +218,7 @@ fn the_rehearsal_names_what_a_wrong_edit_has_changed() {
         (&root, Action::Snapshot { change: deleted, time: Some(0) }, "the list of snapshot ids"),
     ] {
         let (mut cluster, change) = (intact.clone(), Change::At(path.clone(), action));
-        cluster.follow(&[Edit { checksum: 0, call: None, change }]);
+        cluster.follow(&[Edit { checksum: 0, call: None, change, host: None }]);
         let listed = sample.compare(&cluster).errors.listed;
         assert!(listed.iter().any(|it| it.0 == *path && it.1.contains(expected)), "{listed:?}");
         assert!(listed.iter().all(|it| it.0.starts_with(path)), "{listed:?}");
@@ -223,7 +237,7 @@ fn the_rehearsal_compares_large_directories_across_pages() {
             let mut new = template.clone();
             new.id += number;
             let change = Change::At(format!("/{number:04}"), Action::Create(new));
-            Edit { checksum: 0, call: None, change }
+            Edit { checksum: 0, call: None, change, host: None }
         };
         let mut cluster = sample.imported();
         cluster.follow(&Vec::from_iter((0..2100).filter(|it| !skipped.contains(it)).map(create)));

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use md5::{Digest, Md5};
 use metafs_hdfs_storage::directory::{ImageFile, NameDirectory};
 use metafs_move_in::convert::{self, ConvertError, Summary};
+use metafs_namespace::Format;
 use tempfile::TempDir;
 
 /// The version whose images are not compressed.
@@ -55,8 +56,13 @@ impl Sample {
     }
 
     pub fn export(&self) -> Result<(Vec<u8>, Summary), ConvertError> {
+        self.export_for(Format::NEWEST)
+    }
+
+    pub fn export_for(&self, format: Format) -> Result<(Vec<u8>, Summary), ConvertError> {
         let (mut out, scratch) = (Vec::new(), std::env::temp_dir());
-        let summary = convert::export(&self.directory, &self.image, &scratch, &mut drop, &mut out)?;
+        let summary =
+            convert::export(&self.directory, &self.image, format, &scratch, &mut drop, &mut out)?;
         Ok((out, summary))
     }
 

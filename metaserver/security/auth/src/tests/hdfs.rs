@@ -68,7 +68,7 @@ fn advance_to(backend: &MemoryBackend, time_ms: i64) {
 fn imported(txid: u64) -> MemoryBackend {
     let (backend, directory, mut export) = (backend(), directory(), Vec::new());
     let (image, scratch) = (directory.image(txid).unwrap(), std::env::temp_dir());
-    convert::export(&directory, &image, &scratch, &mut drop, &mut export).unwrap();
+    convert::export(&directory, &image, Format::NEWEST, &scratch, &mut drop, &mut export).unwrap();
     let mut importer = Importer::new(Format::NEWEST, usize::MAX);
     assert_eq!(importer.push(&export).unwrap().len(), 0);
     backend.apply(Op::Import(importer.finish().unwrap())).unwrap();

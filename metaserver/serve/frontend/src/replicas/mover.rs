@@ -216,7 +216,7 @@ impl Move {
             block_size: block_size.max(self.backend.settings()?.min_block_size.unwrap_or(0)),
         };
         let (path, holder) = (self.temporary_path.clone(), self.holder.clone());
-        let start = Start::Open { holder: holder.clone() };
+        let start = Start::Open { holder: holder.clone(), host: None };
         let file = NewFile { path: path.clone(), options, start };
         let temporary = file.create(&*self.backend, &self.superuser, Route::Direct(None)).await?;
         let result = self.write_and_adopt(temporary.inode, &content).await;

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_frontend::new_file::{NewFile, Route, Start, require_existing};
+use metafs_frontend::new_file::{NewFile, Route, Start, require_existing, writer_host};
 use metafs_frontend::replicas::mover;
 use metafs_frontend::{erasure_coding, storage_policy};
 use metafs_hadoop_client::token::Mode;
@@ -69,7 +69,8 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         replication: u16::try_from(replication).unwrap_or(u16::MAX),
         block_size,
     };
-    let file = NewFile { path, options, start: Start::Open { holder } };
+    let host = writer_host(call.backend(), call.client_host());
+    let file = NewFile { path, options, start: Start::Open { holder, host } };
     let route = Route::Direct(call.retry_id());
     let mut status = file.create(call.backend(), &*call.caller()?, route).await?;
     if let Some(policy) = policy {
@@ -109,11 +110,12 @@ pub(super) async fn append(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     mover::prepare_append(&call.server.backend, &*call.caller()?, &path).await?;
     let new_block = flag.unwrap_or(0) & NEW_BLOCK != 0;
     check_last_block(call, &path, &holder, new_block).await?;
+    let host = writer_host(call.backend(), call.client_host());
     let mutation =
         if new_block && call.backend().applied(|view| Ok(view.format()))?.has(APPEND_NEW_BLOCK) {
-            Mutation::AppendNewBlock { path: path.clone(), holder: holder.clone() }
+            Mutation::AppendNewBlock { path: path.clone(), holder: holder.clone(), host }
         } else {
-            Mutation::Append { path: path.clone(), holder: holder.clone(), create: None }
+            Mutation::Append { path: path.clone(), holder: holder.clone(), create: None, host }
         };
     let mut stat = call.write_at_most_once(mutation.clone()).await?.into_opened().ok();
     while let Some(inode) = stat.as_ref().map(|status| status.inode)

@@ -1,5 +1,7 @@
 //! Lists the files that are open for writing.
 
+use std::time::Instant;
+
 use metafs_frontend::CommittedView;
 use metafs_namespace::{Failure, path};
 
@@ -21,15 +23,18 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let top = path::normalize(top.as_deref().filter(|top| !top.is_empty()).unwrap_or("/"))?;
     call.set_audit_path(&top);
     call.require_superuser()?;
-    if !types.is_empty() && !types.contains(&i32::from(OpenFilesTypeProto::AllOpenFiles)) {
-        return Err(RpcError::unsupported("-blockingDecommission is not supported by metafs"));
-    }
+    let wants_all =
+        types.is_empty() || types.contains(&i32::from(OpenFilesTypeProto::AllOpenFiles));
     let (after, limit) = (u64::try_from(id).unwrap_or(0), call.server.limits.list_page);
     let ids = call.read_active(|view, _| Ok(view.open_files(after)?)).await?;
     let mut entries = Vec::new();
     for step in ids.chunks(STEP) {
         let found = call.read_active(|view, _| describe(view, step, &top)).await?;
-        entries.extend(found);
+        for entry in found {
+            if wants_all || holds_up_leaving(call, entry.id.cast_unsigned()).await? {
+                entries.push(entry);
+            }
+        }
         if entries.len() > limit {
             break;
         }
@@ -38,6 +43,17 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let has_more = entries.len() > limit;
     entries.truncate(limit);
     encode(&ListOpenFilesResponseProto { entries, has_more, types })
+}
+
+/// Whether a block of the file keeps a DataNode from being decommissioned or entering maintenance.
+async fn holds_up_leaving(call: &Call<'_>, id: u64) -> Result<bool, RpcError> {
+    // A file may have thousands of blocks.
+    tokio::task::yield_now().await;
+    let (backend, default) = (call.backend(), call.settings()?.default_replication);
+    let file = backend.applied(|view| Ok(view.inode_blocks(id, 0, u64::MAX)?))?;
+    let Some(file) = file else { return Ok(false) };
+    let (datanodes, own, now) = (backend.datanodes(), file.layout.replication(), Instant::now());
+    Ok(file.blocks.iter().any(|(_, block)| datanodes.holds_up_leaving(block, own, default, now)))
 }
 
 /// Describes those of the files that are still open, and are at or below `top`.
@@ -56,8 +72,7 @@ fn describe(
                 id: id.cast_signed(),
                 path: found,
                 client_name: open.holder,
-                // Leases do not record the address of their holder.
-                client_machine: String::new(),
+                client_machine: open.host.map(|host| host.to_string()).unwrap_or_default(),
             });
         }
     }

@@ -273,7 +273,10 @@ fn a_token_gives_only_the_bytes_that_were_located() {
     let old = blocks(&server, 0, 2000);
     mutate(&server, Mutation::Truncate { path: "/f".into(), length: 1500 });
     let (path, holder) = (String::from("/f"), String::from("c"));
-    mutate(&server, Mutation::Append { path: path.clone(), holder: holder.clone(), create: None });
+    mutate(
+        &server,
+        Mutation::Append { path: path.clone(), holder: holder.clone(), create: None, host: None },
+    );
     let inode = metafs_namespace::inode::ROOT + 1;
     mutate(&server, Mutation::Complete { path, inode, holder, content: vec![0; 900].into() });
     let new = blocks(&server, 0, 2400);

@@ -190,13 +190,13 @@ pub(crate) async fn upload(
     if options.is_none() && call.backend().leader_term().is_some() {
         mover::prepare_append(&call.server.backend, &call.caller, &call.path).await?;
     }
-    let (server, path) = (Arc::clone(call.server), call.path.clone());
+    let (server, path, host) = (Arc::clone(call.server), call.path.clone(), call.writer_host());
     let seconds = (call.settings.lease_soft_limit_seconds / 2).clamp(1, KEEP_ALIVE_SECONDS);
     let mut data = body.take().ok_or_else(|| WebHdfsError::io("The request has no body"))?;
     let task = call.spawn(async move {
         let work = async {
             let mut writer =
-                Writer::open(transfer, path, upload::new_lease_holder(), options).await?;
+                Writer::open(transfer, path, upload::new_lease_holder(), host, options).await?;
             let pace = (server.limits.body_idle_timeout, Duration::from_secs(seconds.into()));
             let result = copy(&mut data, &mut writer, pace, &server.metrics.received).await;
             if result.is_err() {

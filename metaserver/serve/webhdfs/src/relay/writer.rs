@@ -1,5 +1,6 @@
 //! Writes a file to DataNodes, with the mutations of an `hdfs://` client.
 
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use bytes::BytesMut;
@@ -68,15 +69,18 @@ impl Writer {
         cluster: Box<dyn Cluster>,
         path: String,
         holder: String,
+        host: Option<IpAddr>,
         options: Option<CreateOptions>,
     ) -> Result<Self, FsError> {
         let is_new = options.is_some();
         let status = match (path.clone(), holder.clone(), options) {
             (path, holder, Some(options)) => {
-                cluster.create(NewFile { path, options, start: Start::Open { holder } }).await?
+                cluster
+                    .create(NewFile { path, options, start: Start::Open { holder, host } })
+                    .await?
             }
             (path, holder, None) => {
-                let append = Mutation::Append { path, holder, create: None };
+                let append = Mutation::Append { path, holder, create: None, host };
                 cluster.mutate(append).await?.into_opened()?
             }
         };
@@ -320,7 +324,7 @@ mod tests {
         backend.apply(Op::SetSettings(Box::new(settings))).unwrap();
         let open = |options| {
             let cluster = Box::new(Unsteady(backend.clone(), false.into()));
-            Writer::open(cluster, "/f".into(), "holder".into(), options)
+            Writer::open(cluster, "/f".into(), "holder".into(), None, options)
         };
         let options = CreateOptions {
             permission: 0o644,

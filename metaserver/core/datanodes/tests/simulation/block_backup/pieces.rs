@@ -98,7 +98,9 @@ fn an_open_block_is_uploaded_as_it_is_flushed_and_a_late_length_misses_the_next_
         (saved(&cluster, &store, id), store.objects.len()),
         (cluster.written[&id].clone(), 3)
     );
-    cluster.mutate(Mutation::Append { path: path(id), holder: "c".into(), create: None }).unwrap();
+    cluster
+        .mutate(Mutation::Append { path: path(id), holder: "c".into(), create: None, host: None })
+        .unwrap();
     cluster.manage(BlockOp::Backup(BlockBackupOp::RecordFlushed(vec![late])));
     assert_eq!((row(&cluster, id).extent(), coverage(&cluster, late)), (200, Coverage::Never));
 }
@@ -245,7 +247,7 @@ fn an_append_after_a_reset_or_a_restore_never_gets_the_pieces_of_a_forgotten_one
 fn an_append_without_a_new_stamp_never_gets_the_bytes_that_the_original_has_appended() {
     let append = |cluster: &mut Cluster, id| {
         cluster
-            .mutate(Mutation::Append { path: path(id), holder: holder(), create: None })
+            .mutate(Mutation::Append { path: path(id), holder: holder(), create: None, host: None })
             .unwrap();
         cluster.finish(id, &[0], false);
     };
@@ -353,7 +355,7 @@ fn at_format_5_a_recovery_keeps_an_append_from_using_the_name_of_a_forgotten_one
     let open = |cluster: &mut Cluster, id| {
         assert!(cluster.is_cleared());
         cluster
-            .mutate(Mutation::Append { path: path(id), holder: holder(), create: None })
+            .mutate(Mutation::Append { path: path(id), holder: holder(), create: None, host: None })
             .unwrap();
         cluster.view().needs_new_stamp(&row(cluster, id)).unwrap()
     };

@@ -29,6 +29,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if last.recovery.is_none() {
             self.close_lease(holder, id)?;
             self.open_file(RECOVERY_HOLDER, id, true)?;
+            self.set_host(id, inode.file().and_then(|file| file.lease.as_ref()?.host))?;
             let recovery = Some(Recovery { stamp: None, truncates: false });
             self.set_block(id, inode.block_count() - 1, &FileBlock { recovery, ..last })?;
         }

@@ -299,7 +299,7 @@ impl History {
         }
         for block in self.held.into_values() {
             let mut holder = holder(&block.block);
-            let lease = || OpenFile { holder: RECOVERY_HOLDER.into(), append: true };
+            let lease = || OpenFile { holder: RECOVERY_HOLDER.into(), append: true, host: None };
             holder.file_mut()?.lease = block.is_being_written().then(lease);
             out.put(&keys::inode(holder.id), &holder)?;
             out.write_block(BlockOwner { file: holder.id, index: 0 }, &block)?;

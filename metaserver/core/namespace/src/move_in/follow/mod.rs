@@ -5,6 +5,8 @@
 
 mod ops;
 
+use std::net::IpAddr;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -51,6 +53,9 @@ pub struct Edit {
     /// The call that made it. A client may repeat that after the takeover.
     pub call: Option<CallId>,
     pub change: Change,
+    /// The address of the client, if the edit opens a file.
+    #[serde(default, with = "metafs_format::tail::in_text_only")]
+    pub host: Option<IpAddr>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

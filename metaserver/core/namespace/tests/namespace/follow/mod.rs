@@ -52,7 +52,7 @@ fn follow(fs: &mut Fs, edits: &[Edit]) {
 }
 
 fn at(path: &str, action: Action) -> Edit {
-    Edit { checksum: 1, call: None, change: Change::At(path.into(), action) }
+    Edit { checksum: 1, call: None, change: Change::At(path.into(), action), host: None }
 }
 
 fn new_inode(number: u64, file: Option<NewFile>) -> Action {
@@ -157,8 +157,12 @@ fn a_call_that_hdfs_has_applied_gets_its_reply_after_the_takeover() {
     let edits = [(1, at("/f", new_file(1))), (2, at("/f", renamed))];
     follow(&mut fs, &edits.map(|(id, edit)| Edit { call: Some(call(id)), ..edit }));
     take_over(&mut fs).unwrap();
-    let create =
-        Mutation::Create { path: "/f".into(), options: options(), holder: "writer".into() };
+    let create = Mutation::Create {
+        path: "/f".into(),
+        options: options(),
+        holder: "writer".into(),
+        host: None,
+    };
     let opened = fs.apply(Op::AtMostOnce(call(1), fs.hdfs(), create)).unwrap().into_opened();
     assert_eq!((opened.unwrap().inode, fs.status("/f")), (ROOT + 1, None));
     let retry = |id| {

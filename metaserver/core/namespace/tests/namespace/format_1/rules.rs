@@ -25,7 +25,12 @@ fn set(settings: Settings) -> Op {
 }
 
 fn create(path: &str, holder: &str) -> Op {
-    ann(Mutation::Create { path: path.into(), options: options(), holder: holder.into() })
+    ann(Mutation::Create {
+        path: path.into(),
+        options: options(),
+        holder: holder.into(),
+        host: None,
+    })
 }
 
 /// Forms a namespace in which all users may write, and whose leases end at once.

@@ -261,7 +261,12 @@ fn a_block_that_is_given_up_stays_in_a_snapshot_and_can_be_recovered_there() {
     let mut fs = with_root();
     let block = write(&mut fs, "/r/f", 100);
     fs.must(create_snapshot("/r", "s"));
-    fs.must(Mutation::Append { path: "/r/f".into(), holder: "writer".into(), create: None });
+    fs.must(Mutation::Append {
+        path: "/r/f".into(),
+        holder: "writer".into(),
+        create: None,
+        host: None,
+    });
     // The second time, it is given up in the snapshot.
     for awaits_recovery in [true, false, false] {
         _ = fs.apply(Op::Blocks(BlockOp::GiveUp(block)));
@@ -318,7 +323,8 @@ fn the_lost_end_of_a_shared_block_is_not_replaced_by_other_bytes() {
     assert_eq!(fs.status("/r/f").unwrap().length, 60);
     let file = fs.view().file_blocks(&fs.hdfs(), "/r/.snapshot/s/f", 0, 100).unwrap();
     assert_eq!((file.blocks[0].1.block.length, file.blocks[0].1.mark), (100, None));
-    let open = Mutation::Append { path: "/r/f".into(), holder: "writer".into(), create: None };
+    let open =
+        Mutation::Append { path: "/r/f".into(), holder: "writer".into(), create: None, host: None };
     assert!(fs.mutate(open.clone()).unwrap_err().message.contains("has lost bytes"));
     fs.must(delete_snapshot("/r", "s"));
     merge(&mut fs);

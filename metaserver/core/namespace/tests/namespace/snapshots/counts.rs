@@ -61,7 +61,7 @@ fn a_shared_block_that_is_deleted_during_an_append_takes_the_space_of_a_full_one
     let previous = write(&mut fs, "/r/f", 1);
     fs.must(create_snapshot("/r", "s"));
     let holder = || String::from("writer");
-    fs.must(Mutation::Append { path: "/r/f".into(), holder: holder(), create: None });
+    fs.must(Mutation::Append { path: "/r/f".into(), holder: holder(), create: None, host: None });
     let stamp = fs.must(Mutation::NewGenerationStamp { holder: holder(), block: previous.id });
     let Reply::GenerationStamp(generation_stamp) = stamp else { panic!() };
     let (next, pipeline) = (

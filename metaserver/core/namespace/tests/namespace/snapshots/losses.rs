@@ -15,7 +15,12 @@ fn cut(fs: &mut Fs, block: Block, kept: u64) {
 fn the_acceptance_of_an_open_block_in_a_snapshot_leaves_no_open_file() {
     let mut fs = with_root_at(Format::V6);
     let block = write(&mut fs, "/r/f", 60);
-    fs.must(Mutation::Append { path: "/r/f".into(), holder: "writer".into(), create: None });
+    fs.must(Mutation::Append {
+        path: "/r/f".into(),
+        holder: "writer".into(),
+        create: None,
+        host: None,
+    });
     fs.must(create_snapshot("/r", "s"));
     cut(&mut fs, block, 0);
     assert!(fs.view().open_files(0).unwrap().is_empty());

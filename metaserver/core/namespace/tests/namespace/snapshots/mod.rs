@@ -33,7 +33,8 @@ fn with_root_at(format: Format) -> Fs {
 fn write(fs: &mut Fs, path: &str, length: u64) -> Block {
     let options = CreateOptions { replication: 1, block_size: 4096, ..options() };
     let (path, holder) = (path.to_owned(), String::from("writer"));
-    let create = Mutation::Create { path: path.clone(), options, holder: holder.clone() };
+    let create =
+        Mutation::Create { path: path.clone(), options, holder: holder.clone(), host: None };
     let inode = fs.must(create).into_opened().unwrap().inode;
     let pipeline = vec![Target { datanode: "n".into(), storage: "s".into() }];
     let add = Mutation::AddBlock {
@@ -52,7 +53,8 @@ fn write(fs: &mut Fs, path: &str, length: u64) -> Block {
 /// Appends to a file whose only block is `block`, which gets this length.
 fn append(fs: &mut Fs, path: &str, block: Block, length: u64) {
     let (path, holder) = (path.to_owned(), String::from("writer"));
-    let open = Mutation::Append { path: path.clone(), holder: holder.clone(), create: None };
+    let open =
+        Mutation::Append { path: path.clone(), holder: holder.clone(), create: None, host: None };
     let inode = fs.must(open).into_opened().unwrap().inode;
     fs.must(Mutation::CompleteBlocks {
         path,
@@ -79,7 +81,12 @@ fn move_to_block(
     mut mutate: impl FnMut(Mutation) -> Option<Reply>,
 ) -> Option<Reply> {
     let (name, holder) = (|| String::from("/moving"), || String::from("mover"));
-    let created = mutate(Mutation::Create { path: name(), options: options(), holder: holder() })?;
+    let created = mutate(Mutation::Create {
+        path: name(),
+        options: options(),
+        holder: holder(),
+        host: None,
+    })?;
     let temporary = created.into_opened().unwrap().inode;
     let pipeline = vec![Target { datanode: "n".into(), storage: "s".into() }];
     let add = Mutation::AddBlock {
@@ -103,7 +110,8 @@ fn append_inline(
     mut mutate: impl FnMut(Mutation) -> Option<Reply>,
 ) -> Option<Reply> {
     let (path, holder) = (path.to_owned(), String::from("writer"));
-    let open = Mutation::Append { path: path.clone(), holder: holder.clone(), create: None };
+    let open =
+        Mutation::Append { path: path.clone(), holder: holder.clone(), create: None, host: None };
     let inode = mutate(open)?.into_opened().unwrap().inode;
     mutate(Mutation::Complete { path, inode, holder, content: content.into() })
 }

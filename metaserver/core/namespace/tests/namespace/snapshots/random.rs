@@ -160,7 +160,8 @@ impl Run {
             let content = self.bytes(6).into();
             return self.mutate(Mutation::PutFile { path, options, content });
         }
-        let created = self.mutate(Mutation::Create { path, options, holder: "writer".into() });
+        let created =
+            self.mutate(Mutation::Create { path, options, holder: "writer".into(), host: None });
         let inode = created?.into_opened().unwrap().inode;
         (0..5).filter_map(|step| self.write(inode, step > 2)).last()
     }
@@ -275,7 +276,9 @@ impl Run {
                 let length = self.fs.status(file.as_ref()?)?.length.min(number as u64);
                 Mutation::Truncate { path: file?, length: length.saturating_sub(1) }
             }
-            35..37 => Mutation::Append { path: file?, holder: "writer".into(), create: None },
+            35..37 => {
+                Mutation::Append { path: file?, holder: "writer".into(), create: None, host: None }
+            }
             37..41 => {
                 let inode = self.pick(&self.fs.view().open_files(0).unwrap())?;
                 return self.write(inode, true);

@@ -78,8 +78,12 @@ impl Cluster {
     /// Writes a file with blocks of these lengths. It stays open unless it `closes`.
     fn write_file(&mut self, path: &str, lengths: &[u64], closes: bool) -> Result<(), FsError> {
         let (path, holder) = (path.to_owned(), String::from("DFSClient_ü"));
-        let create =
-            Mutation::Create { path: path.clone(), options: OPTIONS, holder: holder.clone() };
+        let create = Mutation::Create {
+            path: path.clone(),
+            options: OPTIONS,
+            holder: holder.clone(),
+            host: None,
+        };
         let Reply::Opened(status) = self.mutate(create)? else { panic!("{path} is not open") };
         let (inode, mut last) = (status.inode, None);
         for &length in lengths {

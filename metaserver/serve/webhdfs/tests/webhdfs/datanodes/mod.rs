@@ -70,7 +70,10 @@ fn create(server: &Server, path: &str) -> u64 {
         replication: 2,
         block_size: BLOCK_SIZE,
     };
-    match mutate(server, Mutation::Create { path: path.into(), options, holder: "c".into() }) {
+    match mutate(
+        server,
+        Mutation::Create { path: path.into(), options, holder: "c".into(), host: None },
+    ) {
         Reply::Opened(status) => status.inode,
         other => panic!("{other:?}"),
     }

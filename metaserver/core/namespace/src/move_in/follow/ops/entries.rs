@@ -47,7 +47,7 @@ fn build(at: &ResolvedPath<'_>, parent: u64, new: &NewInode) -> Result<Inode, Fa
                 length: 0,
                 replication: file.replication,
                 block_size: file.block_size,
-                lease: Some(OpenFile { holder: file.holder.clone(), append: true }),
+                lease: Some(OpenFile { holder: file.holder.clone(), append: true, host: None }),
             })
         }
         None => Body::Directory(DirectoryBody {

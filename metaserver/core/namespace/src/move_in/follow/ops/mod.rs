@@ -131,6 +131,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Change::At(path, action) => {
                 self.watch_for_snapshots()?;
                 let reply = self.apply_action(path, action, capture)?;
+                let reply = self.opened_from(edit.host, reply)?;
                 self.save_for_snapshots()?;
                 reply
             }
