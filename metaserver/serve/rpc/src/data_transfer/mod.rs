@@ -16,5 +16,6 @@ pub(crate) mod locations;
 mod objects;
 pub(crate) mod reads;
 pub(crate) mod retained;
+pub(crate) mod short_circuit;
 pub(crate) mod token;
 pub(crate) mod worker_port;
