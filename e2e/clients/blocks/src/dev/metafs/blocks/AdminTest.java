@@ -5,6 +5,7 @@ import static dev.metafs.support.Conditions.consistently;
 import static dev.metafs.support.Conditions.eventually;
 import static dev.metafs.support.Servers.assertField;
 import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
 import dev.metafs.support.Tools;
@@ -37,6 +38,24 @@ public class AdminTest extends ClusterTest {
     assertEquals(12, other.replicas().size());
     leaving.stop();
     awaitIntact("/file", content);
+  }
+
+  @Test
+  public void theWriterThatBlocksADecommissionIsListedWithItsHostAfterAFailover() throws Exception {
+    Node leaving = addNodes(1).get(0);
+    var blocking = client.create("/blocking", 1);
+    blocking.write(1);
+    blocking.hflush();
+    String list = "-listOpenFiles -blockingDecommission";
+    assertFalse(client.dfsadmin(list).mentions("Client Host").out().contains("/blocking"));
+    servers.change("datanodes decommission " + leaving.address());
+    addNodes(1);
+    var elsewhere = client.create("/elsewhere", 1);
+    elsewhere.write(1);
+    elsewhere.hflush();
+    servers.failOver();
+    eventually(() -> client.dfsadmin(list).mentions("/blocking"));
+    assertFalse(client.dfsadmin(list).mentions("\n127.0.0.1 ").out().contains("/elsewhere"));
   }
 
   @Test

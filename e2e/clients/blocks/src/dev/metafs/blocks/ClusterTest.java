@@ -2,10 +2,15 @@ package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
 import static dev.metafs.support.Conditions.consistently;
+import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
 import dev.metafs.support.Servers;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.util.List;
 import java.util.Map;
 import org.junit.Rule;
@@ -60,6 +65,19 @@ public abstract class ClusterTest {
       servers.awaitDatanode(node.address(), "capacityBytes", CAPACITY);
     }
     return added;
+  }
+
+  /** Creates an inline file, and returns its content. */
+  byte[] putInline(String path) throws Exception {
+    byte[] bytes = Client.randomBytes(path.hashCode(), 300);
+    String query = "?op=CREATE&user.name=hdfs&data=true&replication=2&blocksize=" + BLOCK;
+    URI uri = URI.create("http://" + servers.leader() + ":9870/webhdfs/v1" + path + query);
+    var request = HttpRequest.newBuilder(uri).PUT(HttpRequest.BodyPublishers.ofByteArray(bytes));
+    var http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    var response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    assertEquals(response.body(), 201, response.statusCode());
+    assertEquals(List.of(), cluster.replicas(client.blocks(path).get(0)));
+    return bytes;
   }
 
   /** Waits for exactly the needed replicas, and checks the content of a file. */

@@ -12,9 +12,6 @@ import static org.junit.Assert.assertTrue;
 import dev.metafs.support.Metrics;
 import java.io.IOException;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -355,15 +352,7 @@ public class SnapshotTest extends ClusterTest {
 
   /** A small body in the first request of WebHDFS stays on the servers. */
   private void writeInline(String path) throws Exception {
-    byte[] bytes = Client.randomBytes(path.hashCode(), 300);
-    String query = "?op=CREATE&user.name=hdfs&data=true&replication=2&blocksize=" + BLOCK;
-    URI uri = URI.create("http://" + servers.leader() + ":9870/webhdfs/v1" + path + query);
-    var request = HttpRequest.newBuilder(uri).PUT(HttpRequest.BodyPublishers.ofByteArray(bytes));
-    var http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-    var response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
-    assertEquals(response.body(), 201, response.statusCode());
-    assertEquals(List.of(), cluster.replicas(client.blocks(path).get(0)));
-    files.put(path, bytes);
+    files.put(path, putInline(path));
   }
 
   /** Leaves a file open, with this length recorded by the servers. */
