@@ -3052,6 +3052,30 @@ spec:
                     maximum: 6400000
                     minimum: 1
                     type: integer
+                  maxInlineBytesPerUser:
+                    description: 'Largest number of bytes in the inline files of one owner, and in those that the snapshots of one directory keep. Default: 4 GiB. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
+                    format: int64
+                    maximum: 1125899906842624
+                    minimum: 1
+                    type: integer
+                  maxLargeEventBytesPerUser:
+                    description: 'Bytes that one user''s very long paths and ACLs may add to the event log in an hour. Default: a 32nd of events.maxSize, and at least 1 MiB. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
+                    format: int64
+                    maximum: 1125899906842624
+                    minimum: 1
+                    type: integer
+                  maxOpenFilesPerUser:
+                    description: 'Largest number of files of one owner that are open for writing. Default: 1000000. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
+                    format: int64
+                    maximum: 1099511627776
+                    minimum: 1
+                    type: integer
+                  maxSnapshotsPerDirectory:
+                    description: 'Largest number of snapshots of one directory (dfs.namenode.snapshot.max.limit). It does not stop schedules. Default: 4096 plus those of the directory''s schedules. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
+                    format: int64
+                    maximum: 65536
+                    minimum: 0
+                    type: integer
                   maxXattrSizeBytes:
                     default: 16384
                     description: Largest size of one extended attribute in bytes, name and value together (dfs.namenode.fs-limits.max-xattr-size).

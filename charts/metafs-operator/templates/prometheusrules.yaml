@@ -333,6 +333,7 @@ spec:
           (list "BlocksBorrowed" "warning" "60m" "block-backup" "Blocks depend on another backup or a former store")
           (list "FollowingStopped" "warning" "15m" "following-stopped" "The edits of the HDFS that moves in do not arrive")
           (list "SnapshotScheduleFailing" "warning" "15m" "snapshot-schedule" "A snapshot schedule fails or is overdue")
+          (list "UserLimitExceeded" "warning" "15m" "user-limit" "A user or a directory is above its limit")
           (list "Draining" "warning" "30m" "draining" "A drain rejects all changes")
           (list "DataNodeLimitExceeded" "warning" "15m" "datanode-dead" "There are too many DataNodes or disks")
           (list "DataNodeStale" "warning" "15m" "datanode-dead" "A DataNode sends no heartbeats") }}

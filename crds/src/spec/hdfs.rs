@@ -115,6 +115,34 @@ pub struct Limits {
     #[schemars(range(min = 0, max = 1099511627776_i64))]
     pub min_block_size_bytes: Option<u64>,
 
+    /// Largest number of snapshots of one directory (dfs.namenode.snapshot.max.limit). It does not
+    /// stop schedules. Default: 4096 plus those of the directory's schedules. The default only
+    /// warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0, max = 65536))]
+    pub max_snapshots_per_directory: Option<u64>,
+
+    /// Largest number of files of one owner that are open for writing. Default: 1000000. The
+    /// default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this
+    /// field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1099511627776_i64))]
+    pub max_open_files_per_user: Option<u64>,
+
+    /// Largest number of bytes in the inline files of one owner, and in those that the snapshots of
+    /// one directory keep. Default: 4 GiB. The default only warns after an upgrade from 0.3.0, a
+    /// restore, an import, or the removal of this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1125899906842624_i64))]
+    pub max_inline_bytes_per_user: Option<u64>,
+
+    /// Bytes that one user's very long paths and ACLs may add to the event log in an hour. Default:
+    /// a 32nd of events.maxSize, and at least 1 MiB. The default only warns after an upgrade from
+    /// 0.3.0, a restore, an import, or the removal of this field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1125899906842624_i64))]
+    pub max_large_event_bytes_per_user: Option<u64>,
+
     /// Weights from 1 to 100 by user name, such as {hbase: 10}. On a busy server, users get time in
     /// proportion to their weights. A user that is not listed has the weight 1.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -245,6 +273,10 @@ impl Default for Limits {
             max_xattrs_per_inode: default_max_xattrs(),
             max_xattr_size_bytes: default_max_xattr_size(),
             min_block_size_bytes: None,
+            max_snapshots_per_directory: None,
+            max_open_files_per_user: None,
+            max_inline_bytes_per_user: None,
+            max_large_event_bytes_per_user: None,
             user_weights: BTreeMap::new(),
         }
     }

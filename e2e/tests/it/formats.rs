@@ -193,6 +193,30 @@ async fn a_minimum_block_size_needs_format_4() {
 }
 
 #[tokio::test]
+async fn files_from_before_the_raise_count_for_their_owner_also_after_a_restart() {
+    let options = Options { format: Some(Format::V5), ..one_server() };
+    with_cluster(options, TIMEOUT * 3, async |cluster| {
+        cluster.client().create("/file", b"content", false).await?;
+        cluster.client().call("PUT", "/file", "op=SETOWNER&owner=bob", b"").await?;
+        formats::raise(cluster).await?;
+        let mut settings = Settings { generation: 2, ..cluster.settings().clone() };
+        settings.max_inline_bytes_per_user = Some(4);
+        cluster.server(0).admin().put_settings(&settings).await?;
+        cluster.server_mut(0).kill().await?;
+        cluster.server_mut(0).start()?;
+        cluster.wait_until_ready().await?;
+        let cluster = &*cluster;
+        let found = eventually("an exceeded limit", TIMEOUT, async || {
+            Ok(cluster.server(0).status().await?.vitals.unwrap_or_default().exceeded_limits.pop())
+        })
+        .await?;
+        ensure!(found.holder.as_deref() == Some("user bob") && found.used == 7, "{found:?}");
+        Ok(())
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn an_export_of_a_newer_format_is_imported_only_after_the_raise() {
     with_cluster(one_server(), TIMEOUT * 3, async |source| {
         source.client().create("/file", b"content", false).await?;

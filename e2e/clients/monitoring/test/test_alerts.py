@@ -76,6 +76,7 @@ REASONS = {
     "CompleteTimeBehind": 10,
     "Draining": 30,
     "SnapshotScheduleFailing": 15,
+    "UserLimitExceeded": 15,
     "FollowingStopped": 15,
 }
 COUNTS |= {f'health_problems{{reason="{name}"}}': (name, wait) for name, wait in REASONS.items()}

@@ -72,12 +72,13 @@ pub(super) async fn form(
     std::fs::create_dir_all(cluster.server(0).dir().join(OBJECTS))?;
     start(cluster).await?;
     let status = cluster.server(0).status().await?;
-    let request = InitRequest {
+    let mut request = InitRequest {
         format: Some(sample.format),
         cluster_id: uuid::Uuid::new_v4().to_string(),
         members: [(status.node_id, status.own)].into(),
         settings: serde_json::from_value(settings)?,
     };
+    request.settings.limit_inherit_to(sample.format);
     cluster.server(0).admin().init(&request).await?;
     cluster.leader().await.map(drop)
 }

@@ -131,6 +131,12 @@ pub enum Op {
     /// Applies edits of the HDFS that the cluster follows; see [`crate::move_in::follow`].
     Follow(Edits),
     MoveOut(MoveOutOp),
+    /// Counts older rows for [`crate::user_limits`], and returns whether more remain. The leader
+    /// proposes it while [`crate::View::needs_census`].
+    Census {
+        /// Limit of rows that this step reads.
+        max_rows: u32,
+    },
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.

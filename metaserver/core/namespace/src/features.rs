@@ -126,6 +126,12 @@ pub const BACKUP_MOVE: Feature = Feature { format: Format::V6, name: "A move of 
 /// The record of the complete times in the backup, and in the plan of a restore.
 pub const COMPLETE_TIME: Feature = Feature { format: Format::V6, name: "The complete time" };
 
+/// The rows and rules of [`crate::user_limits`].
+pub const USER_LIMITS: Feature = Feature { format: Format::V6, name: "The limits of users" };
+
+/// An event in the log omits what it shares with the previous one of its command.
+pub const SHORT_EVENTS: Feature = Feature { format: Format::V6, name: "A shortened event" };
+
 /// The rows and rules of [`crate::tiers`].
 pub const TIERS: Feature = Feature { format: Format::V5, name: "The storage policy WARM or COLD" };
 

@@ -21,7 +21,7 @@ use crate::features::{
     COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT,
     OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS,
     SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
-    WRITER_HOST,
+    USER_LIMITS, WRITER_HOST,
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile};
@@ -44,6 +44,8 @@ use crate::tiers::storage_policy::StoragePolicy;
 use crate::tokens::token_keys::Keys;
 use crate::tokens::{StoredToken, TokenOp};
 use crate::undelete::{Deletion, KeptTotals};
+use crate::user_limits::accounts::Account;
+use crate::user_limits::census::Census;
 
 form!(State {
     1 => format since Feature::FORMAT_VERSION,
@@ -52,6 +54,8 @@ form!(State {
     4 => drain_started_ms since BLOCK_BACKUP,
     5 => is_following since MOVE_IN,
     9 => move_out since MOVE_OUT,
+    10 => census since USER_LIMITS,
+    11 => enforced_defaults since USER_LIMITS,
 } from_format_1 heads::state);
 form!(Inode {
     1 => storage_policy since STORAGE_POLICY,
@@ -69,6 +73,7 @@ form!(FileStatus {
     3 => snapshot since SNAPSHOTS,
 });
 form!(Command { 1 => op });
+form!(Account);
 form!(AclEntry);
 form!(BackupMove { 1 => left });
 form!(BackupSettings { 1 => s3, 2 => blocks since BLOCK_BACKUP });
@@ -76,6 +81,7 @@ form!(BlockBackupSettings { 1 => s3, 2 => open_files_interval_seconds since OPEN
 form!(BlockPlace { 1 => s3 });
 form!(BlockOwner);
 form!(BlockPool { 1 => creation_time since MOVE_IN, 2 => held_through since MOVE_IN });
+form!(Census);
 form!(DatanodeSettings);
 form!(Deletion);
 form!(Dentry);
@@ -162,6 +168,7 @@ macro_rules! with_content {
             | Op::MergeSnapshots { .. }
             | Op::MoveIn(_)
             | Op::MoveOut(_)
+            | Op::Census { .. }
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -224,6 +231,7 @@ impl Form for Op {
             Op::MoveIn(_) => Some(MOVE_IN),
             Op::Follow(edits) => edits.needs().or(Some(MOVE_IN)),
             Op::MoveOut(_) => Some(MOVE_OUT),
+            Op::Census { .. } => Some(USER_LIMITS),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }

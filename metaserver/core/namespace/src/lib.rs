@@ -25,6 +25,7 @@
 //! |---|---|
 //! | [`acl`], [`xattr`] | ACLs and extended attributes |
 //! | `quota` | quotas and recursive counts |
+//! | [`user_limits`] | what one user or directory may take of the common pools |
 //! | [`subtree`], [`differences`] | permissions of whole trees, and marks that save the walk |
 //! | [`tokens`] | delegation tokens, and the keys that sign tokens |
 //! | [`blocks`] | files on DataNodes |
@@ -69,6 +70,7 @@ pub mod subtree;
 pub mod tiers;
 pub mod tokens;
 pub mod undelete;
+pub mod user_limits;
 mod view;
 pub mod xattr;
 

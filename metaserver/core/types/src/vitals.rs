@@ -52,6 +52,9 @@ pub struct Vitals {
     /// The snapshot schedules that do not work, by name (leader only).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub failing_schedules: BTreeMap<String, ScheduleFailure>,
+    /// The users and directories that are furthest above a limit (leader only).
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub exceeded_limits: Vec<ExceededLimit>,
     /// The move from HDFS, if the namespace comes from there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub move_in: Option<MoveInStatus>,
@@ -61,6 +64,24 @@ pub struct Vitals {
     /// Only a leader of 0.4.0 or later tells, while it writes the journal of its backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retentions: Option<Retentions>,
+}
+
+/// A user or a directory that has more of a common pool than its limit allows.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct ExceededLimit {
+    /// The name of the setting, and of the field in `spec.limits`.
+    pub setting: String,
+    /// "user NAME" or "directory PATH"; `None`: the reader may not know it.
+    pub holder: Option<String>,
+    /// What the limit counts, such as "open files".
+    pub unit: String,
+    /// What the holder has.
+    pub used: u64,
+    /// The value of the limit.
+    pub allowed: u64,
+    /// Whether the limit refuses calls.
+    pub is_enforced: bool,
 }
 
 /// The retentions that a backup remembers, in ms. They stay in force if the settings omit them.

@@ -8,8 +8,8 @@ use axum::extract::{RawQuery, State};
 use metafs_admin_api::{BlockBackupStatus, Done, ErrorCode};
 use metafs_namespace::backup::read_restored_settings;
 use metafs_namespace::features::INHERITED_BLOCKS;
-use metafs_namespace::settings::{BackupMode, is_part_of_backup};
-use metafs_namespace::{Op, Settings};
+use metafs_namespace::settings::BackupMode;
+use metafs_namespace::{Format, Op, Settings};
 use tokio::time::{Instant, timeout_at};
 
 use super::{AdminError, AdminState, backup_move, parse};
@@ -21,7 +21,7 @@ const RESTORE_WAIT: Duration = Duration::from_secs(3);
 /// `GET /v1/settings`: the settings that this server has applied.
 ///
 /// With `?inherited`, a restored cluster that is read-only lists the unstated ones in `inherit`.
-/// `?unstated` also lists the parts of `backup`, which `metactl` of 0.3.0 rejects.
+/// `?unstated` also lists the names of format 6, which `metactl` of 0.3.0 rejects.
 /// With `?notes`, `authenticates` is true if these settings or the restored ones note it.
 /// Only those two show the interval for open files.
 pub async fn get(
@@ -51,7 +51,7 @@ pub async fn get(
         }
     }
     if query.as_deref() != Some("unstated") {
-        settings.inherit.retain(|name| !is_part_of_backup(name));
+        settings.limit_inherit_to(Format::V5);
     }
     if !matches!(query.as_deref(), Some("notes" | "unstated"))
         && let Some(blocks) = settings.blocks_mut()

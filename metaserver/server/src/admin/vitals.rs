@@ -31,6 +31,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
             .is_some_and(|node| node.passive().contains(Restriction::AwaitingImport)),
         client_access: Some(client_access(server.config())),
         failing_schedules: server.failing_schedules().lock().clone(),
+        exceeded_limits: server.exceeded_limits().lock().clone(),
         move_in: server.node().and_then(|node| super::move_in::status(server, node).ok()?),
         move_out: server
             .node()

@@ -17,6 +17,7 @@ mod survey;
 mod teams;
 mod token_housekeeping;
 mod trash;
+mod user_limits;
 
 use std::sync::Arc;
 
@@ -32,6 +33,8 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     let member = Member { server: server.clone(), node: node.clone() };
     spawn(tasks, &member, housekeeping::Housekeeping::default);
     spawn(tasks, &member, || survey::Survey);
+    spawn(tasks, &member, || user_limits::Census);
+    spawn(tasks, &member, || user_limits::Report);
     spawn(tasks, &member, || assessment::Assessment);
     spawn(tasks, &member, trash::Trash::default);
     spawn(tasks, &member, teams::Teams::default);

@@ -20,7 +20,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use metafs_admin_api::verdict::Verdict;
-use metafs_admin_api::{Integrity, NodeId, ScheduleFailure, TeamsStatus, TrashStatus};
+use metafs_admin_api::{
+    ExceededLimit, Integrity, NodeId, ScheduleFailure, TeamsStatus, TrashStatus,
+};
 use metafs_config::Config;
 use metafs_consensus::{KeyFile, ProposeError, set_aside};
 use metafs_datanodes::Datanodes;
@@ -61,6 +63,7 @@ pub struct ServerState {
     teams: parking_lot::Mutex<Option<TeamsStatus>>,
     team_directories: TeamDirectories,
     failing_schedules: parking_lot::Mutex<BTreeMap<String, ScheduleFailure>>,
+    exceeded_limits: parking_lot::Mutex<Vec<ExceededLimit>>,
     verdict: parking_lot::Mutex<Option<Verdict>>,
     move_problem: parking_lot::Mutex<Option<String>>,
     clock: Clock,
@@ -90,6 +93,7 @@ fn may_wait_for_rows(op: &Op) -> bool {
             | Op::ExpireLeases { .. }
             | Op::ExpireKept
             | Op::MergeSnapshots { .. }
+            | Op::Census { .. }
             | Op::Blocks(BlockOp::CommitRecovery(_) | BlockOp::AcceptLosses(_))
             | Op::Blocks(BlockOp::Backup(ApplyTiers | RecordFlushed(_) | ReleaseFiles(_)))
     )
@@ -118,6 +122,7 @@ impl ServerState {
             teams: parking_lot::Mutex::default(),
             team_directories: TeamDirectories::default(),
             failing_schedules: parking_lot::Mutex::default(),
+            exceeded_limits: parking_lot::Mutex::default(),
             verdict: parking_lot::Mutex::default(),
             move_problem: parking_lot::Mutex::default(),
             clock: Clock::default(),
@@ -184,6 +189,11 @@ impl ServerState {
     /// The snapshot schedules that do not work, while this server leads.
     pub fn failing_schedules(&self) -> &parking_lot::Mutex<BTreeMap<String, ScheduleFailure>> {
         &self.failing_schedules
+    }
+
+    /// The users and directories above a limit, while this server leads.
+    pub fn exceeded_limits(&self) -> &parking_lot::Mutex<Vec<ExceededLimit>> {
+        &self.exceeded_limits
     }
 
     /// The last measurement of the trash, while this server leads.

@@ -392,6 +392,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             keys_version: _,
             tokens_from_ms: _,
             drain_started_ms: _,
+            census: _,
+            enforced_defaults: _,
             is_following,
             move_out,
         } = &mut self.state;

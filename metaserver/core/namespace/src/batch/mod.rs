@@ -36,6 +36,7 @@ use crate::rows::{Changes, Rows};
 use crate::settings::{BackupMode, Settings};
 use crate::state::State;
 use crate::subtree::MAX_ENTRIES_IN_APPLY;
+use crate::user_limits::accounts::{Account, Holder};
 
 /// A batch with so many bytes of changed rows, before and after, is full.
 const MAX_SIZE: usize = 16 << 20;
@@ -59,6 +60,8 @@ pub struct Batch<'a, R: Rows + ?Sized> {
     pub(crate) removed_blocks: BTreeMap<u64, FileBlock>,
     /// Those of the current command.
     pub(crate) events: Vec<Event>,
+    /// Those that the commands have used, with their changes.
+    pub(crate) accounts: BTreeMap<Holder, Account>,
 }
 
 /// How a command checks the permissions below a directory that it removes; see [`crate::subtree`].
@@ -147,6 +150,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             block_changes: BlockChanges::default(),
             removed_blocks: BTreeMap::new(),
             events: Vec::new(),
+            accounts: BTreeMap::new(),
         })
     }
 
@@ -248,9 +252,19 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::MoveIn(op) => self.change_move(op),
             Op::Follow(edits) => self.follow(edits),
             Op::MoveOut(op) => self.change_move_out(op),
+            Op::Census { max_rows } => {
+                self.if_allowed(Action::CleanUp, |batch| batch.continue_census(*max_rows))
+            }
         };
         if !matches!(result, Err(Failure::Rows(_))) {
             self.save_for_snapshots()?;
+            self.count_writes(command.op.is_bulk_load())?;
+            if let Op::Client(caller, _)
+            | Op::AtMostOnce(_, caller, _)
+            | Op::RemoveSubtree { caller, .. } = &command.op
+            {
+                self.count_events(&caller.user, 0)?;
+            }
         }
         match result {
             Ok(reply) => Ok(Ok(reply)),
@@ -264,6 +278,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// # Errors
     /// If a value cannot be encoded.
     pub fn finish(mut self) -> Result<Changes, RowsError> {
+        self.store_accounts()?;
         let log_for_backup = match self.settings.clone() {
             Some(settings) if settings.backup_mode().is_some() => {
                 let restore = self.relevant_restore_state(&settings)?;
@@ -316,6 +331,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         }
         let effective = permission::effective_caller(caller, &settings, Some(mutation));
         let actor = Actor { caller, effective: &effective, settings: &settings, is_raw: false };
+        self.verify_events(&actor, mutation)?;
         if self.state.format.has(RESERVED_PATHS) && mutation.has_reserved_path() {
             return self.mutate_reserved(actor, mutation);
         }
@@ -386,6 +402,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         self.state.admission = self.state.admission.with(settings, first, restore_started);
         self.state.drain_started_ms.take_if(|_| settings.backup_mode().is_none());
         self.record_move(settings)?;
+        self.settle_user_limits(settings);
         let former = self.settings.replace(Arc::new(settings.clone()));
         self.settings_changed = true;
         self.settle_settings()?;

@@ -5,7 +5,7 @@
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, Hasher};
-use std::ops::{Bound, ControlFlow};
+use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -18,6 +18,7 @@ use crate::inode::{Body, Dentry, DirectoryBody, EntryName, FileBody, Inode};
 use crate::keys::{self, is_covered, table};
 use crate::rows::map::RowMap;
 use crate::rows::{Changes, Rows, follow};
+use crate::user_limits::accounts::Writes;
 
 /// A value, as committed and as changed by the batch.
 #[derive(Debug)]
@@ -126,6 +127,7 @@ pub(crate) struct Overlay<'a, R: ?Sized> {
     /// Memory for [`dentry_key`].
     key: Vec<u8>,
     journal: Option<Journal>,
+    pub writes: Writes,
 }
 
 impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
@@ -143,6 +145,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             size: 0,
             key: Vec::new(),
             journal: None,
+            writes: Writes::default(),
         }
     }
 
@@ -257,6 +260,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
             self.size += size_of::<Inode>();
         }
         self.journal.iter_mut().for_each(|journal| journal.inode(id, &slot.now));
+        self.writes.inode(id, slot.now.as_deref());
         Ok(slot.write())
     }
 
@@ -272,6 +276,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn new_inode(&mut self, inode: Arc<Inode>) {
         self.size += inode.size();
         self.journal.iter_mut().for_each(|journal| journal.inode(inode.id, &None));
+        self.writes.inode(inode.id, None);
         self.inodes.insert(inode.id, Slot::written(None, Some(inode)));
     }
 
@@ -279,6 +284,30 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn set_inode(&mut self, id: u64, inode: Option<Arc<Inode>>) -> Result<(), RowsError> {
         *self.write_inode(id)? = inode;
         Ok(())
+    }
+
+    /// Applies `map` to the first `limit` inodes among `ids`. They may lack a large ACL.
+    pub fn map_inodes<T>(
+        &self,
+        ids: Range<u64>,
+        limit: usize,
+        map: impl Fn(&Inode) -> T,
+    ) -> Result<Vec<(u64, T)>, RowsError> {
+        let (start, mut found, mut result) = (keys::inode(ids.start), Vec::new(), Ok(()));
+        self.scan_committed(&[table::INODE], Bound::Included(&start), &mut |key, value| {
+            match keys::decode::<Inode>(key, value) {
+                Ok(inode) if inode.id >= ids.end => return ControlFlow::Break(()),
+                Ok(inode) if self.inodes.contains_key(&inode.id) => {}
+                Ok(inode) => found.push((inode.id, map(&inode))),
+                Err(error) => result = Err(error),
+            }
+            continue_if(result.is_ok() && found.len() < limit)
+        })?;
+        let known = self.inodes.values().filter_map(|slot| slot.now.as_deref());
+        found.extend(known.filter(|it| ids.contains(&it.id)).map(|it| (it.id, map(it))));
+        found.sort_by_key(|(id, _)| *id);
+        found.truncate(limit);
+        result.map(|()| found)
     }
 
     pub fn dentry(&mut self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
@@ -359,6 +388,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
         let slot = self.raw.get_or_try_insert(key, read)?;
         self.journal.iter_mut().for_each(|journal| journal.raw(key, &slot.now));
+        self.writes.raw(key, slot.now.as_ref(), value.as_ref());
         self.size += key.len() + slot.replace(value);
         Ok(())
     }
@@ -368,6 +398,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn set_known_raw(&mut self, key: &[u8], before: Option<Bytes>, value: Option<Bytes>) {
         let slot = self.raw.get_or_insert(key, || Slot::unchanged(before));
         self.journal.iter_mut().for_each(|journal| journal.raw(key, &slot.now));
+        self.writes.raw(key, slot.now.as_ref(), value.as_ref());
         self.size += key.len() + slot.replace(value);
     }
 
@@ -375,6 +406,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn new_raw(&mut self, key: &[u8], value: Bytes) {
         self.size += key.len() + value.len();
         self.journal.iter_mut().for_each(|journal| journal.raw(key, &None));
+        self.writes.raw(key, None, Some(&value));
         *self.raw.get_or_insert(key, || Slot::unchanged(None)) = Slot::written(None, Some(value));
     }
 

@@ -84,21 +84,54 @@ pub enum Event {
     },
 }
 
+/// The path of an event, for both kinds of reference.
+macro_rules! path_of {
+    ($event:expr) => {{
+        let (Event::Create { path, .. }
+        | Event::Close { path, .. }
+        | Event::Append { path, .. }
+        | Event::Rename { path, .. }
+        | Event::Unlink { path, .. }
+        | Event::Truncate { path, .. }
+        | Event::Times { path, .. }
+        | Event::Replication { path, .. }
+        | Event::Owner { path, .. }
+        | Event::Permission { path, .. }
+        | Event::Acl { path, .. }
+        | Event::XAttr { path, .. }) = $event;
+        path
+    }};
+}
+
 impl Event {
     /// The path that has changed; of a rename, the former one.
     pub fn path(&self) -> &str {
-        let (Self::Create { path, .. }
-        | Self::Close { path, .. }
-        | Self::Append { path, .. }
-        | Self::Rename { path, .. }
-        | Self::Unlink { path, .. }
-        | Self::Truncate { path, .. }
-        | Self::Times { path, .. }
-        | Self::Replication { path, .. }
-        | Self::Owner { path, .. }
-        | Self::Permission { path, .. }
-        | Self::Acl { path, .. }
-        | Self::XAttr { path, .. }) = self;
-        path
+        path_of!(self)
     }
+
+    fn path_mut(&mut self) -> &mut String {
+        path_of!(self)
+    }
+
+    /// The bytes that its paths and its ACL take in the log, after an event of the same command
+    /// with the path `previous`. Only these parts can be far larger than the request.
+    pub(crate) fn bytes_of_names(&self, previous: &str) -> usize {
+        let others = match self {
+            Self::Rename { destination, .. } => destination.len(),
+            Self::Acl { entries, .. } => {
+                entries.iter().filter_map(|entry| entry.name.as_ref()).map(String::len).sum()
+            }
+            _ => 0,
+        };
+        self.path().len() - shared_length(previous, self.path()) + others
+    }
+}
+
+/// The bytes of the characters with which both paths start.
+fn shared_length(previous: &str, path: &str) -> usize {
+    if path.starts_with(previous) {
+        return previous.len();
+    }
+    let same = previous.chars().zip(path.chars()).take_while(|(one, other)| one == other);
+    same.map(|(one, _)| one.len_utf8()).sum()
 }

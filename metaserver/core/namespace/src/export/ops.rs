@@ -111,6 +111,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         self.forget_loaded_seals()?;
         self.start_survey()?;
+        self.forget_accounts()?;
         self.record_time_jump(since_ms)?;
         if self.state.format.has(EVENTS) {
             // So a reader of events from another cluster finds a gap.

@@ -119,6 +119,8 @@ fn values_keep_their_bytes() {
         leases_restarted_ms: 2,
         keys_version: 0,
         tokens_from_ms: 0,
+        census: None,
+        enforced_defaults: 0,
         drain_started_ms: None,
         is_following: false,
         move_out: Default::default(),

@@ -53,6 +53,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
         let former_holder = self.check_open(OpenAttempt::Append, path, &inode, holder)?;
+        if former_holder.is_none() {
+            self.verify_open_files(actor, &inode.owner)?;
+        }
         let unfinished = self.unfinished_block(&inode)?.filter(|_| start == Start::InLastBlock);
         if unfinished.as_ref().is_some_and(|(_, block)| block.is_short()) {
             let message = format!(
@@ -103,6 +106,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let length = bytes.len() as u64 + content.len() as u64;
             verify_inline(actor.settings, path, length)?;
             self.check_not_preparing(path, length)?;
+            self.verify_inline_bytes(actor, &inode.owner, content.len() as u64)?;
             verify_quota(&ancestors, 0, Delta::resize(&inode, length))?;
             bytes.extend_from_slice(content);
             self.replace_content(&ids(&ancestors), &inode, &bytes)?;

@@ -93,6 +93,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         verify_inline(actor.settings, path, content.len() as u64)?;
         self.check_not_preparing(path, content.len() as u64)?;
+        let owner = actor.caller.user.as_str();
+        if holder.is_some() {
+            self.verify_open_files(actor, owner)?;
+        }
+        let freed = replaced.as_ref().filter(|old| {
+            old.owner == owner && old.is_inline() && actor.settings.undelete_retention().is_none()
+        });
+        let freed = freed.map_or(0, |old| old.usage().length);
+        self.verify_inline_bytes(actor, owner, (content.len() as u64).saturating_sub(freed))?;
         let file = FileBody {
             length: content.len() as u64,
             replication: options.replication,

@@ -324,7 +324,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 let Some(id) = keys::trailing_id(&key) else {
                     return Err(keys::corrupt(&key, "no inode id".into()).into());
                 };
+                let first_event = self.events.len();
                 self.release_file(holder, id)?;
+                if let Some(file) = self.overlay.inode(id)? {
+                    self.count_events(&file.owner, first_event)?;
+                }
                 done += 1;
             }
         }

@@ -52,7 +52,7 @@ impl Settings {
 
     pub(super) fn check_inherit(&self, format: Format) -> Result<(), String> {
         let is_known = |name: &str| {
-            Self::backed_up_names().any(|known| known == name)
+            backed_up_rows().any(|row| row.name == name && row.format <= format)
                 || (format.has(INHERITED_BLOCKS) && is_part_of_backup(name))
         };
         match self.inherit.iter().find(|name| !is_known(name)) {

@@ -32,6 +32,7 @@ use crate::caller::Caller;
 use crate::error::{ErrorKind, FsError};
 use crate::features::{ACCOUNT_USERS, BACKUP_SETTINGS, BLOCK_BACKUP, OPEN_FILES_INTERVAL};
 use crate::permission::principal::check_name;
+use crate::user_limits::UserLimit;
 
 pub use backup::{BackupMode, BackupSettings};
 pub use block_backup::{BlockBackupSettings, BlockPlace, MAX_OPEN_FILES_INTERVAL, MIN_BANDWIDTH};
@@ -125,6 +126,7 @@ impl Settings {
         self.check_schedules()
             .or_else(|(field, why)| invalid(format!("{field} is invalid: {why}")))?;
         self.events.iter().try_for_each(EventSettings::check).or_else(invalid)?;
+        UserLimit::check_all(self).or_else(invalid)?;
         self.check_inherit(format).or_else(invalid)?;
         match (&self.tablestore, &self.backup) {
             (None, None) => Ok(()),

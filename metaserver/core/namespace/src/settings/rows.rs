@@ -182,5 +182,28 @@ settings! {
         /// The operator's note for the backup of whether clients must authenticate. It turns
         /// nothing on. Settings that omit it keep its value, and `metactl settings` hides it.
         18 => authenticates: Option<bool>, "authenticates", since AUTHENTICATES = V6, Noted;
+
+        /// The most snapshots of one directory. Without a value, 4096 plus those of its schedules.
+        19 => max_snapshots_per_directory: Option<u64>, "maxSnapshotsPerDirectory",
+            since SNAPSHOT_LIMIT = V6, Defaulted,
+            at("limits.maxSnapshotsPerDirectory"), bounds(0..=65_536),
+            hdfs("dfs.namenode.snapshot.max.limit", Count);
+
+        /// The most files of one owner that are open for writing. Without a value, a million.
+        20 => max_open_files_per_user: Option<u64>, "maxOpenFilesPerUser",
+            since OPEN_FILE_LIMIT = V6, Defaulted,
+            at("limits.maxOpenFilesPerUser"), bounds(1..=1 << 40);
+
+        /// The most bytes in the inline files of one owner, and in those that the snapshots of one
+        /// directory keep. Without a value, 4 GiB.
+        21 => max_inline_bytes_per_user: Option<u64>, "maxInlineBytesPerUser",
+            since INLINE_BYTES_LIMIT = V6, Defaulted,
+            at("limits.maxInlineBytesPerUser"), bounds(1..=1 << 50);
+
+        /// The bytes that one user's very long paths and ACLs may add to the event log in an hour.
+        /// Without a value, a 32nd of the log, and at least 1 MiB.
+        22 => max_large_event_bytes_per_user: Option<u64>, "maxLargeEventBytesPerUser",
+            since LARGE_EVENT_LIMIT = V6, Defaulted,
+            at("limits.maxLargeEventBytesPerUser"), bounds(1..=1 << 50);
     }
 }

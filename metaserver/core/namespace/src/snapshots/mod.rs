@@ -37,7 +37,7 @@ use crate::reply::FileStatus;
 /// The name under which a snapshottable directory shows its snapshots.
 pub const DOT_SNAPSHOT: &str = ".snapshot";
 
-/// Limit of the snapshots of one directory, and of all.
+/// Limit of all snapshots. [`crate::user_limits`] has that of one directory.
 pub const MAX_SNAPSHOTS: u32 = 65_536;
 
 /// A change of snapshots. Each `path` is that of a directory.

@@ -13,6 +13,7 @@ use crate::error::RowsError;
 use crate::inode::{Inode, ROOT};
 use crate::keys::{self, row_hash};
 use crate::move_out::MoveOutPhase;
+use crate::user_limits::census::Census;
 
 /// The namespace's counters: the row under [`keys::STATE_KEY`], written with every batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,6 +68,12 @@ pub struct State {
     /// The phase of the way back to HDFS. Each call needs it.
     #[serde(skip)]
     pub move_out: MoveOutPhase,
+    /// How far the accounts of [`crate::user_limits`] are complete; `None`: nothing is counted yet.
+    #[serde(skip)]
+    pub census: Option<Census>,
+    /// A bit for each [`crate::user_limits::UserLimit`] whose default refuses calls.
+    #[serde(skip)]
+    pub enforced_defaults: u8,
 }
 
 /// The current generation of the retry cache.
@@ -134,6 +141,8 @@ impl State {
             drain_started_ms: None,
             is_following: false,
             move_out: MoveOutPhase::Serving,
+            census: None,
+            enforced_defaults: 0,
         }
     }
 

@@ -102,6 +102,7 @@ pub fn check_rows(rows: &MemoryRows) {
         }
     }
     check_leases(rows, &open);
+    crate::user_limits::check_accounts(rows);
     check_blocks(rows, &inodes);
     assert_eq!(totals.open_files, open.values().flatten().count() as u64);
     for key in rows.rows.keys() {

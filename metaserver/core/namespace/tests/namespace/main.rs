@@ -36,4 +36,5 @@ mod tiers;
 mod tokens;
 mod tree;
 mod undelete;
+mod user_limits;
 mod wishes;

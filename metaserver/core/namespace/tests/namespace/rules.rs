@@ -14,7 +14,7 @@ const DIGESTS: [(Format, u64); 4] = [
     (Format::V3, 15092254009651156054),
     (Format::V4, 17486245531889995699),
     (Format::V5, 1880299107929641189),
-    (Format::V6, 379147852795949065),
+    (Format::V6, 4885172229296582402),
 ];
 
 /// Hashes the replies, without the texts of errors, and the rows at the end of each history.

@@ -13,13 +13,15 @@ use crate::restore::{self, backup, phase, step};
 
 const HOUR_MS: i64 = 3_600_000;
 
-fn in_mode(mode: BackupMode) -> Settings {
+pub fn in_mode(mode: BackupMode) -> Settings {
     restore::settings(1, mode, OnRecovered::StayReadOnly)
 }
 
 fn inheriting(settings: Settings, stated: &[&str]) -> Settings {
     let names = Settings::backed_up_names().filter(|name| !stated.contains(name));
-    Settings { inherit: names.map(Into::into).collect(), ..settings }
+    let mut settings = Settings { inherit: names.map(Into::into).collect(), ..settings };
+    settings.limit_inherit_to(Format::V5);
+    settings
 }
 
 /// A cluster with settings of its own and a tree that is kept for three hours.

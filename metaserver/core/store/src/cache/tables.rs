@@ -180,8 +180,10 @@ fn names_all_places(changes: &Changes) -> bool {
 /// tombstones. Every write reads the row of safe mode, and every located block that of the pool.
 /// Every kept deletion changes the kept totals. Every call may read the state of the restore.
 /// Every heartbeat reads the row of the rolling upgrade, and every append that of the eras.
+/// Every written file changes the account of its owner.
 pub(super) fn is_hot(key: &[u8]) -> bool {
     key.first() == Some(&keys::table::LEASE)
+        || key.starts_with(keys::ACCOUNT_PREFIX)
         || [keys::SAFE_MODE_KEY, keys::BLOCK_POOL_KEY, keys::KEPT_TOTALS_KEY, keys::RESTORE_KEY]
             .contains(&key)
         || [keys::ROLLING_UPGRADE_KEY, keys::ERAS_KEY].contains(&key)

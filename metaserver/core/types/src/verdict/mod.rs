@@ -13,6 +13,7 @@ mod servers;
 mod storage;
 #[cfg(test)]
 pub(crate) mod tests;
+mod user_limits;
 
 use serde::Serialize;
 
@@ -26,7 +27,7 @@ pub struct Problem {
     pub reason: Reason,
     /// See [`Reason::level`].
     pub level: Level,
-    /// Whole sentences for people. They name no user, and only the files that the statuses list.
+    /// Whole sentences for people. They name only the users and files that the statuses list.
     pub text: String,
     /// See [`Reason::runbook`].
     pub runbook: &'static str,
@@ -115,6 +116,7 @@ pub fn assess(facts: &Facts<'_>) -> Verdict {
     if move_out::phase(facts) != MoveOutPhase::HandedOver {
         storage::check(facts, &mut found);
         schedules::check(facts, &mut found);
+        user_limits::check(facts, &mut found);
         move_in::check(facts, &mut found);
     }
     move_out::check(facts, &mut found);

@@ -108,6 +108,7 @@ reasons! {
     Warning DiskFillingUp "disk-full" "A server has filled 80% of the space that it can use.",
     Warning DataNodesFull "datanodes-full" "Less than 15% of the DataNodes' space is free.",
     Warning KeptSpaceNeeded "kept-space" "Space is short while deleted files are kept.",
+    Warning UserLimitExceeded "user-limit" "A user or a directory is above its limit.",
     Warning NotAsDeclared "operator" "A condition says that a part of the spec is not in force.",
     Warning SpecWarning "operator" "The spec has a value that is accepted, but harmful.",
     Warning NotInManifest "manifest" "A value is in force that the manifest does not state.",

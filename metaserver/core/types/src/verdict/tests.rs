@@ -267,6 +267,18 @@ fn kept_deletions_are_a_problem_only_when_space_is_short() {
 }
 
 #[test]
+fn a_holder_above_a_limit_is_named_with_the_field_and_the_effect() {
+    let exceeded = json!({"vitals": {"exceededLimits": [{
+        "setting": "maxOpenFilesPerUser", "holder": "user bob", "unit": "open files",
+        "used": 3, "allowed": 2,
+    }]}});
+    let verdict = assess(&Facts::new(&[server(0, &exceeded), server(1, &json!({}))]));
+    let text = "The user bob has 3 open files, above the limit of 2 (setting maxOpenFilesPerUser, \
+                field spec.limits.maxOpenFilesPerUser). No call is refused until you state the limit";
+    assert_eq!(verdict.problems, [super::Problem::new(Reason::UserLimitExceeded, text)]);
+}
+
+#[test]
 fn failing_schedules_of_the_leader_are_named_with_their_causes() {
     let failing = |schedules: Value| json!({"vitals": {"failingSchedules": schedules}});
     let two = failing(json!({"daily": "Missing", "hourly": "OfANewerServer"}));

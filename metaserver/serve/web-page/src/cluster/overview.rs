@@ -96,8 +96,11 @@ async fn gather(
     }))
 }
 
-/// The visitor may have no right to know these paths, which the verdict would repeat.
+/// The visitor may have no right to know these paths and users, which the verdict would repeat.
 fn without_paths(mut status: Status) -> Status {
+    if let Some(vitals) = &mut status.vitals {
+        vitals.exceeded_limits.iter_mut().for_each(|exceeded| exceeded.holder = None);
+    }
     if let Some(restore) = status.backup.as_mut().and_then(|backup| backup.recovery.as_mut()) {
         restore.incomplete_files.clear();
     }

@@ -78,7 +78,9 @@ impl PageReader {
             if txid >= needed {
                 let events = row::decode_events(items)?;
                 self.events_left = self.events_left.saturating_sub(events.len());
-                self.bytes_left = self.bytes_left.saturating_sub(items.len());
+                // The reader gets whole paths, which the record may lack.
+                let paths: usize = events.iter().map(|event| event.path().len()).sum();
+                self.bytes_left = self.bytes_left.saturating_sub(items.len().max(paths));
                 self.page.last = txid;
                 self.page.batches.push(EventBatch { txid, events });
             }

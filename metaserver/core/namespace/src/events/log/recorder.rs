@@ -5,6 +5,7 @@ use std::ops::Range;
 use super::{Tail, row};
 use crate::batch::Batch;
 use crate::error::RowsError;
+use crate::features::SHORT_EVENTS;
 use crate::rows::Rows;
 
 /// With so many bytes of events, the next command needs a new batch.
@@ -71,7 +72,7 @@ impl Recorder {
         }
         if !events.is_empty() {
             let at = self.records.len();
-            row::append(&mut self.records, txid, &events)?;
+            row::append(&mut self.records, txid, events, batch.state.format.has(SHORT_EVENTS))?;
             self.steps.push(Step::Add { txid, record: at..self.records.len() });
         }
         Ok(())

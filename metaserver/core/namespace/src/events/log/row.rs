@@ -3,11 +3,20 @@
 //! A row has the records of consecutive commands. A record is the txid (8 bytes) and one item.
 //! That item contains an item for each event. An item is a length (4 bytes) and so many bytes.
 //! Numbers are little-endian.
+//!
+//! From format 6 on, the events after a record's first one are shortened, so that a record grows
+//! with its request, and not with the square of it. Such an item has a marker, the length of the
+//! start that its path shares with the previous one (4 bytes), and what the marker says.
 
 use metafs_format::FormError;
 
 use crate::error::RowsError;
-use crate::events::Event;
+use crate::events::{Event, shared_length};
+
+/// Marks an event that has only the rest of its path. No whole event starts with a marker.
+const OTHER_EVENT: u8 = 0xFE;
+/// Marks the rest of a path. All other fields are those of the previous event.
+const SAME_EVENT: u8 = 0xFF;
 
 /// Records, in ascending order of their txids.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,13 +27,44 @@ pub struct Row {
 }
 
 /// Appends the record of a command.
-pub(super) fn append(out: &mut Vec<u8>, txid: u64, events: &[Event]) -> Result<(), RowsError> {
+pub(super) fn append(
+    out: &mut Vec<u8>,
+    txid: u64,
+    events: Vec<Event>,
+    shortens: bool,
+) -> Result<(), RowsError> {
     out.extend_from_slice(&txid.to_le_bytes());
     append_item(out, |out| {
-        events.iter().try_for_each(|event| {
-            append_item(out, |out| metafs_format::append(event, out).map_err(invalid))
-        })
+        let mut previous: Option<(String, Event)> = None;
+        for mut event in events {
+            append_item(out, |out| match previous.as_ref().filter(|_| shortens) {
+                Some(previous) => append_shortened(out, &mut event, previous),
+                None => metafs_format::append(&event, out).map_err(invalid),
+            })?;
+            previous = Some((std::mem::take(event.path_mut()), event));
+        }
+        Ok(())
     })
+}
+
+/// The previous event comes as its path, and as an event with an empty path.
+fn append_shortened(
+    out: &mut Vec<u8>,
+    event: &mut Event,
+    (previous_path, previous): &(String, Event),
+) -> Result<(), RowsError> {
+    let path = std::mem::take(event.path_mut());
+    let (shared, is_same) = (shared_length(previous_path, &path), *event == *previous);
+    out.push(if is_same { SAME_EVENT } else { OTHER_EVENT });
+    out.extend_from_slice(&u32::try_from(shared).map_err(error)?.to_le_bytes());
+    if is_same {
+        out.extend_from_slice(&path.as_bytes()[shared..]);
+    } else {
+        event.path_mut().push_str(&path[shared..]);
+        metafs_format::append(&*event, out).map_err(invalid)?;
+    }
+    *event.path_mut() = path;
+    Ok(())
 }
 
 fn append_item(
@@ -49,9 +89,27 @@ pub(super) fn take_record<'a>(records: &mut &'a [u8]) -> Result<(u64, &'a [u8]),
 pub(super) fn decode_events(mut items: &[u8]) -> Result<Vec<Event>, RowsError> {
     let mut events = Vec::new();
     while !items.is_empty() {
-        events.push(metafs_format::decode(take_item(&mut items)?).map_err(invalid)?);
+        events.push(decode_event(take_item(&mut items)?, events.last())?);
     }
     Ok(events)
+}
+
+fn decode_event(item: &[u8], previous: Option<&Event>) -> Result<Event, RowsError> {
+    let (Some(previous), [marker @ (OTHER_EVENT | SAME_EVENT), rest @ ..]) = (previous, item)
+    else {
+        return metafs_format::decode(item).map_err(invalid);
+    };
+    let (shared, rest) = rest.split_first_chunk().ok_or_else(incomplete)?;
+    let start =
+        previous.path().get(..u32::from_le_bytes(*shared) as usize).ok_or_else(incomplete)?;
+    if *marker == SAME_EVENT {
+        let mut event = previous.clone();
+        *event.path_mut() = [start, str::from_utf8(rest).map_err(error)?].concat();
+        return Ok(event);
+    }
+    let mut event: Event = metafs_format::decode(rest).map_err(invalid)?;
+    event.path_mut().insert_str(0, start);
+    Ok(event)
 }
 
 fn take_item<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], RowsError> {

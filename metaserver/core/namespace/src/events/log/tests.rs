@@ -144,3 +144,26 @@ fn a_row_that_is_cut_off_is_an_error() {
         assert!(reader.read(&records[..length]).is_err(), "{length}");
     }
 }
+
+#[test]
+fn a_record_grows_with_its_request_and_a_page_with_its_whole_paths() {
+    let mut logged = Logged::new();
+    let [first, _] = ["/abcdefg", "/b"].map(|name| logged.mkdirs(name.repeat(400)));
+    assert!(logged.log.bytes() < 12_000, "{}", logged.log.bytes());
+    let page = logged.page(first, usize::MAX);
+    assert_eq!(txids(&page), [first]);
+    let paths = page.batches[0].events.iter().map(|event| event.path().to_owned());
+    assert!(paths.eq((1..=400).map(|depth| "/abcdefg".repeat(depth))));
+}
+
+#[test]
+fn shortened_events_are_read_like_whole_ones() {
+    let events = [("/ä/x", 1), ("/ö/x", 1), ("/ö", 2), ("/ö", 2), ("/ü/y", 3), ("/", 3)]
+        .map(|(path, time_ms)| crate::events::Event::Unlink { path: path.into(), time_ms });
+    for shortens in [false, true] {
+        let mut record = Vec::new();
+        row::append(&mut record, 7, events.to_vec(), shortens).unwrap();
+        let (_, items) = row::take_record(&mut &record[..]).unwrap();
+        assert_eq!(row::decode_events(items).unwrap(), events);
+    }
+}

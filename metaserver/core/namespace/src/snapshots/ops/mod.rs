@@ -64,11 +64,22 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             SnapshotOp::Allow { .. } => self.allow_snapshots(&at)?,
             SnapshotOp::Disallow { .. } => self.disallow_snapshots(&at)?,
             SnapshotOp::Create { name, schedule, .. } => {
+                if schedule.is_none() {
+                    self.verify_snapshots(actor, &at, true)?;
+                }
                 self.create_snapshot(&at, name, schedule.clone())?;
                 let directory = path::join(at.path, DOT_SNAPSHOT);
                 return Ok(Reply::Path(path::join(&directory, name)));
             }
-            SnapshotOp::Rename { old, new, .. } => self.rename_snapshot(&at, old, new)?,
+            SnapshotOp::Rename { old, new, .. } => {
+                // Its schedule will replace it, so this is another way to add snapshots.
+                if let Ok(root) = at.snapshottable()
+                    && find_snapshot(self, root.id, old)?.is_some_and(|it| it.schedule.is_some())
+                {
+                    self.verify_snapshots(actor, &at, false)?;
+                }
+                self.rename_snapshot(&at, old, new)?;
+            }
             SnapshotOp::Delete { path, name } => {
                 let Some(snapshot) = find_snapshot(self, at.snapshottable()?.id, name)? else {
                     return refuse(format!(

@@ -146,7 +146,7 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ("dfs.replication.max dfs.bytes-per-checksum", fixed("512")),
     ("dfs.namenode.fs-limits.max-component-length", fixed("255")),
     ("dfs.namenode.fs-limits.max-blocks-per-file", fixed("10000")),
-    ("dfs.namenode.snapshot.max.limit dfs.namenode.snapshot.filesystem.limit", fixed("65536")),
+    ("dfs.namenode.snapshot.filesystem.limit", fixed("65536")),
     ("dfs.ls.limit", fixed("1000")),
     ("dfs.batched.ls.limit", fixed("100")),
     (
