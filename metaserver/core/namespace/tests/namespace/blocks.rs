@@ -633,3 +633,18 @@ fn from_format_6_on_a_second_truncation_is_told_of_the_first() {
     let message = "Failed to TRUNCATE_FILE /f for hdfs because /f is being truncated.";
     assert_error(fs.mutate(truncate(40)), ErrorKind::AlreadyBeingCreated, message);
 }
+
+#[test]
+fn the_host_of_a_writer_needs_format_6_and_outlasts_the_start_of_a_recovery() {
+    let mut fs = with_pool();
+    fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
+    write(&mut fs, "/f", &[10]);
+    let host = Some(std::net::IpAddr::from([10, 0, 0, 7]));
+    let open = Mutation::Append { path: "/f".into(), holder: "c".into(), create: None, host };
+    let op = Op::Client(fs.hdfs(), open);
+    assert_eq!(metafs_format::Form::needs(&op).unwrap().format, Format::V6);
+    let sent: Op = metafs_format::decode(&metafs_format::encode(&op).unwrap()).unwrap();
+    let inode = opened(fs.apply(sent).unwrap());
+    fs.must(Mutation::RecoverLease { path: "/f".into(), holder: "other".into() });
+    assert_eq!(fs.view().file_end(inode).unwrap().unwrap().file.lease.unwrap().host, host);
+}
