@@ -13,9 +13,11 @@ import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.DFSTestUtil;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
 import org.apache.hadoop.hdfs.NameNodeProxies;
+import org.apache.hadoop.hdfs.protocolPB.DatanodeLifelineProtocolClientSideTranslatorPB;
 import org.apache.hadoop.hdfs.protocolPB.DatanodeProtocolClientSideTranslatorPB;
 import org.apache.hadoop.hdfs.security.token.delegation.DelegationTokenIdentifier;
 import org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol;
+import org.apache.hadoop.hdfs.server.protocol.StorageReport;
 import org.apache.hadoop.io.Text;
 import org.apache.hadoop.security.UserGroupInformation;
 import org.apache.hadoop.security.token.Token;
@@ -115,6 +117,24 @@ public class SecureRefusalsTest extends SecureCase {
       logs.await("allowed=false", "ugi=" + user);
     }
     assertEquals(1, ((DistributedFileSystem) superuser).getDataNodeStats().length);
+  }
+
+  @Test
+  public void aLifelineOfAUserOrOfAnotherCluster() throws Exception {
+    InetSocketAddress server = new InetSocketAddress(Roles.active(), 8020);
+    PrivilegedExceptionAction<Void> send =
+        () -> {
+          try (var link = new DatanodeLifelineProtocolClientSideTranslatorPB(server, conf)) {
+            var stranger = DFSTestUtil.getLocalDatanodeRegistration();
+            link.sendLifeline(stranger, StorageReport.EMPTY_ARRAY, 0, 0, 0, 0, 0, null);
+          }
+          return null;
+        };
+    fails("dataNodePrincipals", () -> Clients.as("hdfs", send));
+    var datanode =
+        UserGroupInformation.loginUserFromKeytabAndReturnUGI(
+            conf.get("dfs.datanode.kerberos.principal"), conf.get("dfs.datanode.keytab.file"));
+    fails("UnregisteredNodeException", () -> datanode.doAs(send));
   }
 
   @Test
