@@ -109,11 +109,15 @@ impl Hadoop {
 
     /// The command `hadoop` of the superuser.
     pub fn command(&self) -> Command {
+        self.command_of(SUPERUSER)
+    }
+
+    pub fn command_of(&self, user: &str) -> Command {
         let mut command = Command::new(script());
-        command.env("HADOOP_CONF_DIR", &self.dir).env("HADOOP_USER_NAME", SUPERUSER);
+        command.env("HADOOP_CONF_DIR", &self.dir).env("HADOOP_USER_NAME", user);
         if let Some(kdc) = &self.kdc {
             command.env("KRB5_CONFIG", kdc.join("krb5.conf"));
-            command.env("KRB5CCNAME", kdc.join(format!("{SUPERUSER}.cache")));
+            command.env("KRB5CCNAME", kdc.join(format!("{user}.cache")));
         }
         // A process that is killed leaves its temporary files.
         command.env("TMPDIR", &self.dir).stdin(Stdio::null()).kill_on_drop(true);

@@ -21,7 +21,6 @@ use tokio::net::TcpStream;
 use tokio::sync::Notify;
 use tokio::task::{JoinSet, LocalSet};
 
-use crate::cluster::SUPERUSER;
 use crate::http::{Body, parse_head};
 use crate::procfs;
 
@@ -39,11 +38,10 @@ pub struct RequestTemplate {
 }
 
 impl RequestTemplate {
-    /// A request of the superuser, without a body.
-    pub fn new(method: &str, query: &str, host: SocketAddr) -> Self {
+    /// A request without a body.
+    pub fn new(user: &str, method: &str, query: &str, host: SocketAddr) -> Self {
         let length = if method == "PUT" { "Content-Length: 0\r\n" } else { "" };
-        let after =
-            format!("?{query}&user.name={SUPERUSER} HTTP/1.1\r\nHost: {host}\r\n{length}\r\n");
+        let after = format!("?{query}&user.name={user} HTTP/1.1\r\nHost: {host}\r\n{length}\r\n");
         Self { before: format!("{method} /webhdfs/v1").into_bytes(), after: after.into_bytes() }
     }
 }

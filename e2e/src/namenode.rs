@@ -21,7 +21,7 @@ const DELAYED_JOURNAL_PORT: u16 = 8486;
 const START_TIMEOUT: Duration = Duration::from_secs(900);
 
 const SETTINGS: &[(&str, &str)] = &[
-    ("hadoop.user.group.static.mapping.overrides", "hdfs=supergroup"),
+    ("hadoop.user.group.static.mapping.overrides", "hdfs=supergroup;alice=users"),
     ("dfs.ha.fencing.methods", "shell(/bin/true)"),
     ("dfs.namenode.handler.count", "64"),
     ("dfs.namenode.accesstime.precision", "0"),

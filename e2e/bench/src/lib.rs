@@ -15,4 +15,5 @@ pub mod page;
 mod printer;
 pub mod rpc;
 pub mod scale;
+mod user;
 pub mod webhdfs;

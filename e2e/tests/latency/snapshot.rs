@@ -22,7 +22,12 @@ async fn create_files(cluster: &Cluster) -> anyhow::Result<()> {
     let next = Cell::new(0);
     let servers: Vec<u32> = cluster.servers().iter().filter_map(Server::pid).collect();
     let load = Load {
-        template: RequestTemplate::new("PUT", "op=CREATE&data=true", addresses[0]),
+        template: RequestTemplate::new(
+            metafs_e2e::cluster::SUPERUSER,
+            "PUT",
+            "op=CREATE&data=true",
+            addresses[0],
+        ),
         addresses,
         connections: 256,
         pipeline: 1,

@@ -1,4 +1,4 @@
-//! Clients of the superuser that repeat one call with changing paths.
+//! Clients that repeat one call with changing paths.
 
 use std::rc::Rc;
 

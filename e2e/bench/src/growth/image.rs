@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::Arc;
 
-use metafs_e2e::cluster::SUPERUSER;
 use metafs_hdfs_storage::image::{Body, Inode, ROOT, Writer};
 
 use crate::move_in::image::{CREATED_MS, LAYOUT, directory_body, file_body, info};
 use crate::rpc::warehouse::Tree;
+use crate::user::USER;
 
 /// So many directories were written at once, so siblings do not have successive ids.
 pub const JOBS: u64 = 50;
@@ -33,7 +33,7 @@ pub fn write(tree: Tree, out: &mut dyn Write) -> io::Result<()> {
     }
     let file_id = |file: u64| last + 1 + rank(tree, file);
     let time = |id: u64| (CREATED_MS + 137 * id).cast_signed();
-    let [owner, group] = [SUPERUSER, "supergroup"].map(Arc::<str>::from);
+    let [owner, group] = [USER, "supergroup"].map(Arc::<str>::from);
     let inode = |id: u64, name: Vec<u8>, mode, body: Body| {
         let (owner, group, mtime) = (owner.clone(), group.clone(), time(id));
         Inode { id, name, owner, group, mode, mtime, acl: vec![], xattrs: vec![], body }

@@ -22,7 +22,7 @@ use super::{TIMEOUT, image};
 use crate::rpc::target::live_heap;
 
 const SETTINGS: &[(&str, &str)] = &[
-    ("hadoop.user.group.static.mapping.overrides", "hdfs=supergroup"),
+    ("hadoop.user.group.static.mapping.overrides", "hdfs=supergroup;alice=users"),
     ("dfs.ha.namenode.id", "nn1"),
     ("dfs.namenode.handler.count", "64"),
     (

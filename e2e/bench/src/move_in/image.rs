@@ -7,7 +7,6 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
 
-use metafs_e2e::cluster::SUPERUSER;
 use metafs_e2e::paths::scatter;
 use metafs_hdfs_storage::directory::Version;
 use metafs_hdfs_storage::image::{self, Body, Directory, File, Info, Inode, ROOT, Writer};
@@ -15,6 +14,7 @@ use metafs_hdfs_storage::new_directory::{self, NewDirectory};
 use metafs_namespace::blocks::{Block, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 
 use crate::rpc::warehouse::{Tree, USERS};
+use crate::user::USER;
 
 pub const FILES_PER_DIRECTORY: u64 = 20;
 const PARTITIONS_PER_TABLE: u64 = 100;
@@ -105,7 +105,7 @@ impl Layout {
     fn new(files: u64) -> Self {
         let tree = Tree { directories: files / FILES_PER_DIRECTORY, width: FILES_PER_DIRECTORY };
         let first_partition = FIRST_TABLE + tree.directories.div_ceil(PARTITIONS_PER_TABLE);
-        let owners = [SUPERUSER].into_iter().chain(USERS).map(Arc::from).collect();
+        let owners = [USER].into_iter().chain(USERS).map(Arc::from).collect();
         Self { tree, first_partition, owners, group: "supergroup".into() }
     }
 

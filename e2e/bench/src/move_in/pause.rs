@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use metafs_e2e::cluster::{SUPERUSER, TIMEOUT};
+use metafs_e2e::cluster::TIMEOUT;
 use metafs_e2e::rpc::{Connection, Session};
 use metafs_e2e::wait::eventually;
 
@@ -11,6 +11,7 @@ use super::pair::{Pair, await_replicas};
 use super::{Goal, print_detail, print_ratio};
 use crate::rpc::blocks;
 use crate::rpc::load::Until;
+use crate::user::USER;
 
 const GOAL_SECONDS: f64 = 10.0;
 
@@ -39,7 +40,7 @@ pub async fn measure(pair: Pair) -> anyhow::Result<()> {
     })
     .await?;
     steps.push(start.elapsed());
-    let mut session = Session::new(SUPERUSER);
+    let mut session = Session::new(USER);
     let leader = cluster.server(cluster.leader().await?).rpc_address();
     let mut connection = Connection::open(&session, leader).await?;
     blocks::write_file(&mut session, &mut connection, &pair.to_servers, "/first".into(), 0).await?;

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use metafs_e2e::cluster::{SUPERUSER, TIMEOUT};
+use metafs_e2e::cluster::TIMEOUT;
 use metafs_e2e::rpc::{Connection, Session, create_request};
 use metafs_e2e::sasl::Login;
 use metafs_rpc::proto::hdfs::{
@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use super::datanodes::{DATANODES, DataNodes};
 use super::load::{Outcome, Shared, Until, measure};
 use super::target::Target;
+use crate::user::USER;
 
 /// Time between the reports of a block and each call of complete.
 ///
@@ -31,7 +32,7 @@ pub async fn run(
     until: Until,
 ) -> anyhow::Result<Outcome> {
     let datanodes = DataNodes::register(target).await?;
-    let login = target.login(SUPERUSER);
+    let login = target.login(USER);
     write(target.active, login, &datanodes, root, clients, until, &target.pids()).await
 }
 
@@ -48,7 +49,7 @@ pub async fn write(
     let (shared, mut writers) = (Rc::new(Shared::default()), Vec::new());
     for number in 0..clients {
         // The login is not part of the measurement.
-        let session = Session::new(SUPERUSER).with_login(login.clone());
+        let session = Session::new(USER).with_login(login.clone());
         let connection = Connection::open(&session, server).await?;
         let (root, datanodes, shared) = (root.to_owned(), datanodes.clone(), Rc::clone(&shared));
         writers.push(write_files(session, root, number, connection, datanodes, shared));

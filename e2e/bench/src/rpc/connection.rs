@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use bytes::Buf as _;
-use metafs_e2e::cluster::SUPERUSER;
 use metafs_e2e::rpc::CLIENT_PROTOCOL;
 use metafs_e2e::sasl::Login;
 use metafs_hadoop_client::rpc::{self, Options};
@@ -19,6 +18,7 @@ use tokio::time::Instant;
 use super::load::{Outcome, Shared, Until, measure};
 use super::requests::{Method, RequestEncoder};
 use super::responses::{Response, parse_response};
+use crate::user::USER;
 
 /// Pause before a call that the active server rejected is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
@@ -41,7 +41,7 @@ pub enum Destination {
 pub trait OperationSource {
     /// The user of the client, unless it has a login.
     fn user(&self) -> &'static str {
-        SUPERUSER
+        USER
     }
 
     /// Appends the request of an operation's first call. Returns `None` if there are no more

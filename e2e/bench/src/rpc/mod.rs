@@ -133,6 +133,7 @@ async fn generate_load(args: LoadArgs) -> anyhow::Result<()> {
     let LoadArgs { server, observer, operation, clients, window, rate, files, pids, .. } = args;
     let interval = rate.map(|rate| Duration::from_secs_f64(clients as f64 / rate));
     let config = ConnectionConfig { login: None, active: server, observer, window, interval };
+    metafs_e2e::flood::create_directories(server, std::slice::from_ref(&args.root)).await?;
     let create_files = async |names, count, window| {
         let config = ConnectionConfig { observer: None, interval: None, window, ..config.clone() };
         let workload =

@@ -32,6 +32,7 @@ pub async fn serve(Args { observer, data, network }: Args) -> anyhow::Result<()>
     let [a, b, c, _] = network.octets();
     let options = Options { observer, network: Some([a, b, c]), ..Options::default() };
     let namenode = NameNode::start(dir.path(), options).await?;
+    crate::user::give_root_at(namenode.rpc_address(), None).await?;
     let roles = std::iter::once(format!("active {}", namenode.rpc_address()))
         .chain(namenode.observer_address().map(|address| format!("observer {address}")))
         .chain((11..=13).map(|host| format!("journal {a}.{b}.{c}.{host}:8485")));

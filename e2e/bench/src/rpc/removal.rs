@@ -14,8 +14,8 @@ use metafs_rpc::proto::hdfs::{
 
 use super::target::{Setup, System, Target};
 use crate::idle;
+use crate::user::USER;
 
-const USER: &str = "ordinary";
 const CLIENTS: usize = 32;
 
 /// The name of a tree's shape, the number of its paths, and the directories of each.

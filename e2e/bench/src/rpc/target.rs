@@ -23,6 +23,7 @@ use tokio::process::Command;
 
 use super::datanodes::DataNodes;
 use super::warehouse::USERS;
+use crate::user::{self, USER};
 
 /// The name of the NameNode's audit log.
 const AUDIT_LOG: &str = "hdfs-audit.log";
@@ -66,7 +67,7 @@ impl Setup {
         };
         // Otherwise the NameNode starts a shell to find the groups of a user.
         let users = USERS.map(|user| format!("{user}=users")).join(";");
-        let groups = format!("{SUPERUSER}=supergroup;{}=users;{users}", flood::USER);
+        let groups = format!("{SUPERUSER}=supergroup;{USER}=users;{}=users;{users}", flood::USER);
         let groups = [("hadoop.user.group.static.mapping.overrides", groups.as_str())];
         settings.iter().chain(&groups).map(|&(name, value)| (name.into(), value.into())).collect()
     }
@@ -127,6 +128,7 @@ impl Target {
             System::Metafs | System::Baseline => start_metafs(system, setup, kerberos, base).await,
             System::MetafsOpen => start_metafs(system, setup, None, base).await,
         }?;
+        user::give_root_at(target.active, target.login(SUPERUSER)).await?;
         if setup.has_datanodes() {
             target.datanodes = DataNodes::register(&target).await?;
         }

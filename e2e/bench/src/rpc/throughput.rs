@@ -4,11 +4,11 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use metafs_e2e::cluster::SUPERUSER;
 use metafs_e2e::hadoop::{self, Hadoop, Site};
 use tokio::process::Command;
 
 use super::target::Target;
+use crate::user::USER;
 
 /// The operations of the benchmark that are measured.
 pub const OPERATIONS: [&str; 6] = ["create", "mkdirs", "open", "fileStatus", "rename", "delete"];
@@ -19,15 +19,15 @@ const OPERATION_TIMEOUT: Duration = Duration::from_secs(180);
 /// Runs an operation with 64 threads. Returns the operations per second.
 pub async fn run(target: &Target, operation: &str, files: u64) -> anyhow::Result<f64> {
     let mut command = Command::new(hadoop::script());
-    command.env("HADOOP_USER_NAME", SUPERUSER).env_remove("HADOOP_CONF_DIR");
+    command.env("HADOOP_USER_NAME", USER).env_remove("HADOOP_CONF_DIR");
     if let Some(security) = target.security() {
         let site = security.secure(Site::new("bench", &[target.active.ip()])).await?;
-        command = Hadoop::configure(&security.dir().join("client"), site).await?.command();
+        command = Hadoop::configure(&security.dir().join("client"), site).await?.command_of(USER);
     }
     // With options, the JVM keeps its default compiler and collector.
     command.env("HADOOP_OPTS", "-Xmx4g");
     command.args(["nnthroughput", "-fs", &format!("hdfs://{}", target.active)]);
-    command.args(["-op", operation, "-threads", "64"]);
+    command.args(["-op", operation, "-threads", "64", "-nonSuperUser"]);
     command.arg(if operation == "mkdirs" { "-dirs" } else { "-files" }).arg(files.to_string());
     if operation == "create" {
         command.arg("-close");

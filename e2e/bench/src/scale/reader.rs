@@ -5,11 +5,11 @@ use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use anyhow::ensure;
-use metafs_e2e::cluster::SUPERUSER;
 use metafs_e2e::rpc::{Connection, Session};
 use metafs_rpc::proto::hdfs::{GetBlockLocationsRequestProto, GetBlockLocationsResponseProto};
 
 use super::layout;
+use crate::user::USER;
 
 /// Between two calls of [`longest_wait`].
 const PAUSE: Duration = Duration::from_millis(5);
@@ -18,7 +18,7 @@ pub struct Reader(Connection, Session);
 
 impl Reader {
     pub async fn open(server: SocketAddr) -> anyhow::Result<Self> {
-        let session = Session::new(SUPERUSER);
+        let session = Session::new(USER);
         Ok(Self(Connection::open(&session, server).await?, session))
     }
 

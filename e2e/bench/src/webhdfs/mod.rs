@@ -76,6 +76,7 @@ async fn measure_shared(
     cluster: &mut Cluster,
     report: &mut Report,
 ) -> anyhow::Result<()> {
+    crate::user::give_root(cluster).await?;
     if args.includes(Group::Creates) {
         for (in_flight, minimum) in [(1, 1_000.0), (64, 10_000.0), (256, 20_000.0)] {
             report.add(rows::creates(cluster, scale, in_flight, minimum).await?);

@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use metafs_e2e::cluster::{Cluster, SUPERUSER, TIMEOUT};
+use metafs_e2e::cluster::{Cluster, TIMEOUT};
 use metafs_e2e::load::{Load, RequestTemplate, percentile};
 use metafs_e2e::server::Server;
 use metafs_e2e::webhdfs;
@@ -14,6 +14,7 @@ use metafs_e2e::{paths, procfs};
 use super::args::Scale;
 use super::report::{Goal, Row};
 use crate::printer::milliseconds;
+use crate::user::USER;
 
 /// Number of connections that create the large tree.
 const TREE_CONNECTIONS: usize = 256;
@@ -45,7 +46,7 @@ pub async fn creates(
     let (connections, pipeline) = distribute(in_flight, scale.pipeline);
     let root = format!("/creates-{in_flight}");
     let load = Load {
-        template: RequestTemplate::new("PUT", "op=CREATE&data=true", addresses[0]),
+        template: RequestTemplate::new(USER, "PUT", "op=CREATE&data=true", addresses[0]),
         addresses,
         connections,
         pipeline,
@@ -63,7 +64,7 @@ pub async fn creates(
 pub async fn mkdirs(cluster: &Cluster, scale: Scale) -> anyhow::Result<Row> {
     let addresses = cluster.addresses_leader_first().await?;
     let load = Load {
-        template: RequestTemplate::new("PUT", "op=MKDIRS", addresses[0]),
+        template: RequestTemplate::new(USER, "PUT", "op=MKDIRS", addresses[0]),
         addresses,
         connections: CLIENTS,
         pipeline: 1,
@@ -82,7 +83,7 @@ pub async fn create_tree(cluster: &Cluster, from: u64, to: u64) -> anyhow::Resul
     let addresses = cluster.addresses_leader_first().await?;
     let next = Cell::new(from);
     let load = Load {
-        template: RequestTemplate::new("PUT", "op=CREATE&data=true", addresses[0]),
+        template: RequestTemplate::new(USER, "PUT", "op=CREATE&data=true", addresses[0]),
         addresses,
         connections: TREE_CONNECTIONS,
         pipeline: 1,
@@ -104,7 +105,7 @@ pub async fn file_status(cluster: &Cluster, scale: Scale) -> anyhow::Result<Row>
     let addresses = cluster.addresses_leader_first().await?;
     let files = scale.files;
     let load = Load {
-        template: RequestTemplate::new("GET", "op=GETFILESTATUS", addresses[0]),
+        template: RequestTemplate::new(USER, "GET", "op=GETFILESTATUS", addresses[0]),
         addresses,
         connections: CLIENTS,
         pipeline: scale.pipeline,
@@ -122,7 +123,7 @@ pub async fn file_status(cluster: &Cluster, scale: Scale) -> anyhow::Result<Row>
 /// Gets the content summaries of the large tree and of a directory with ten files.
 pub async fn counts(cluster: &Cluster, scale: Scale) -> anyhow::Result<Vec<Row>> {
     let leader = cluster.server(cluster.leader().await?);
-    let mut client = webhdfs::Client::of(leader.webhdfs_address(), SUPERUSER);
+    let mut client = webhdfs::Client::of(leader.webhdfs_address(), USER);
     for number in 0..10 {
         client.create(&format!("/small/{number}"), b"", true).await?;
     }
@@ -207,7 +208,7 @@ pub async fn failover(cluster: &mut Cluster, scale: Scale) -> anyhow::Result<Row
             .enumerate()
             .filter(|(index, _)| *index != leader)
             .map(|(_, server)| server.webhdfs_address());
-        let mut client = webhdfs::Client::new(others.collect(), SUPERUSER);
+        let mut client = webhdfs::Client::new(others.collect(), USER);
         client.timeout = Duration::from_secs(2);
         let start = Instant::now();
         cluster.server_mut(leader).kill().await?;

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use anyhow::Context as _;
-use metafs_e2e::cluster::SUPERUSER;
 use metafs_e2e::paths;
 
 use super::args::{Args, Group, Scale};
@@ -14,6 +13,7 @@ use crate::rpc::target::{System, Target};
 use crate::rpc::warehouse::Read;
 use crate::rpc::workloads::{FILES_PER_DIRECTORY, FileNames, Operation, Workload};
 use crate::rpc::{blocks, floor, throughput};
+use crate::user::USER;
 
 /// Number of clients in the rows with many clients.
 pub const CLIENTS: usize = 64;
@@ -75,7 +75,7 @@ impl<'a> Turn<'a> {
 
     pub(super) fn config(&self) -> ConnectionConfig {
         ConnectionConfig {
-            login: self.target.login(SUPERUSER),
+            login: self.target.login(USER),
             active: self.target.active,
             observer: None,
             window: self.args.window,

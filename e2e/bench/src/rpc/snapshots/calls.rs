@@ -19,6 +19,7 @@ use crate::idle;
 use crate::rpc::connection::{ConnectionConfig, run_load};
 use crate::rpc::load::Until;
 use crate::rpc::target::Target;
+use crate::user::USER;
 
 /// The gauge of the deleted snapshots whose rows metafs has not merged yet.
 const MERGING: &str = "metafs_namespace_snapshots_merging";
@@ -29,12 +30,17 @@ const SCRAPE_PAUSE: Duration = Duration::from_millis(100);
 /// Maximum time of a call, and of a merge.
 const LONG_TIMEOUT: Duration = TIMEOUT.saturating_mul(20);
 
-/// A connection of the superuser.
+/// A connection of a client.
 pub struct Caller(Session, Connection);
 
 impl Caller {
+    /// Connects as the owner of the trees.
     pub async fn connect(target: &Target) -> anyhow::Result<Self> {
-        let mut session = Session::new(SUPERUSER);
+        Self::connect_as(USER, target).await
+    }
+
+    async fn connect_as(user: &str, target: &Target) -> anyhow::Result<Self> {
+        let mut session = Session::new(user);
         session.timeout = LONG_TIMEOUT;
         let connection = Connection::open(&session, target.active).await?;
         Ok(Self(session, connection))
@@ -46,11 +52,6 @@ impl Caller {
         request: &impl Message,
     ) -> anyhow::Result<A> {
         self.1.call(&mut self.0, method, request).await?.context(method.to_owned())
-    }
-
-    pub async fn allow(&mut self, tree: &Tree) -> anyhow::Result<()> {
-        let request = AllowSnapshotRequestProto { snapshot_root: tree.root.clone() };
-        self.call("allowSnapshot", &request).await
     }
 
     pub async fn create(&mut self, tree: &Tree, name: &str) -> anyhow::Result<()> {
@@ -109,6 +110,12 @@ impl Caller {
             }
         }
     }
+}
+
+/// Allows snapshots, which only a superuser can do.
+pub async fn allow(target: &Target, tree: &Tree) -> anyhow::Result<()> {
+    let request = AllowSnapshotRequestProto { snapshot_root: tree.root.clone() };
+    Caller::connect_as(SUPERUSER, target).await?.call("allowSnapshot", &request).await
 }
 
 /// Returns the result of `work`, and its time in milliseconds.

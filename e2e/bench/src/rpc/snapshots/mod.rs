@@ -3,6 +3,7 @@
 //! The systems run side by side, and take turns in each measurement.
 
 mod calls;
+mod owner_diff;
 pub(crate) mod table;
 mod tree;
 mod waits;
@@ -14,7 +15,7 @@ use anyhow::{Context as _, ensure};
 use clap::value_parser;
 use futures::future::try_join_all;
 
-use self::calls::{Caller, prepare, rate, settle, timed, wait_for_merges};
+use self::calls::{Caller, allow, prepare, rate, settle, timed, wait_for_merges};
 use self::table::Table;
 use self::tree::{Tree, Work};
 use super::load::Until;
@@ -78,12 +79,16 @@ impl Bench<'_> {
             eprintln!("{:?}: creating the trees", target.system);
             for tree in [&large, &tenth, &small] {
                 prepare(target, tree, Work::Create).await?;
-                Caller::connect(target).await?.allow(tree).await?;
+                allow(target, tree).await?;
             }
             settle(target).await?;
         }
         self.create_and_count([&small, &large]).await.context("creating snapshots")?;
         self.diff([&tenth, &large]).await.context("diffs")?;
+        let directories = if self.args.quick { 3 * FEW } else { 60 * FEW };
+        let owner =
+            owner_diff::measure(self.targets, directories, self.args.turns, &mut self.table);
+        owner.await.context("the owner's diff")?;
         self.delete(&large).await.context("deleting a snapshot")?;
         self.write(&large, "no snapshot").await.context("writes")?;
         self.take_many(&large).await.context("taking many snapshots")?;

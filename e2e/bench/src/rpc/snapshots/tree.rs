@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use metafs_e2e::flood::mkdirs_request;
 use metafs_e2e::paths::push_number;
 use metafs_e2e::rpc::create_request;
 use metafs_rpc::proto::hdfs::{CompleteRequestProto, FsPermissionProto, SetPermissionRequestProto};
@@ -28,6 +29,8 @@ pub struct Tree {
 pub enum Work {
     /// Creates all files, in order.
     Create,
+    /// Creates directories in their place.
+    Mkdirs,
     /// Gives `mode` to `count` scattered files. Ranges that do not overlap select different files.
     Chmod { first: u64, count: u64, mode: u32 },
 }
@@ -48,6 +51,7 @@ impl Tree {
             let client_name = format!("DFSClient_NONMAPREDUCE_{number}_1");
             let first_call = Rc::new(match work {
                 Work::Create => Method::new("create", &create_request(&client_name)),
+                Work::Mkdirs => Method::new("mkdirs", &mkdirs_request(String::new())),
                 Work::Chmod { mode, .. } => {
                     let permission = FsPermissionProto { perm: mode };
                     let request = SetPermissionRequestProto { src: String::new(), permission };
@@ -67,7 +71,7 @@ impl Client {
     fn file(&self, operation: u64) -> Option<u64> {
         let (at, files) = (operation * self.clients + self.number, self.tree.files);
         match self.work {
-            Work::Create => (at < files).then_some(at),
+            Work::Create | Work::Mkdirs => (at < files).then_some(at),
             Work::Chmod { first, count, .. } => {
                 (at < count).then(|| (first + at) % files * STRIDE % files)
             }
@@ -107,7 +111,7 @@ impl OperationSource for Client {
     ) -> anyhow::Result<Option<(Rc<Method>, Destination)>> {
         match (self.work, step) {
             (Work::Create, 0) => return Ok(self.call(&self.complete, number, request)),
-            (Work::Create, _) => expect_true(response)?,
+            (Work::Create | Work::Mkdirs, _) => expect_true(response)?,
             (Work::Chmod { .. }, _) => {}
         }
         Ok(None)

@@ -12,6 +12,7 @@ use metafs_e2e::paths;
 use metafs_namespace::settings::BackupMode;
 
 use super::setup::{Setup, stop, wait_for_backup, wait_until_idle};
+use crate::user::USER;
 use crate::webhdfs::args::Scale;
 use crate::webhdfs::report::{Goal, Report, Row};
 use crate::webhdfs::rows;
@@ -109,7 +110,12 @@ async fn measure_creates(
     let (connections, pipeline) = rows::distribute(IN_FLIGHT, scale.pipeline);
     let root = format!("/cost-{round}");
     let load = Load {
-        template: RequestTemplate::new("PUT", "op=CREATE&data=true&overwrite=true", addresses[0]),
+        template: RequestTemplate::new(
+            USER,
+            "PUT",
+            "op=CREATE&data=true&overwrite=true",
+            addresses[0],
+        ),
         addresses,
         connections,
         pipeline,

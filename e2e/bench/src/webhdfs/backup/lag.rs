@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use metafs_e2e::cluster::{Cluster, SUPERUSER};
+use metafs_e2e::cluster::Cluster;
 use metafs_e2e::load::{Load, LoadOptions, RequestTemplate, percentile};
 use metafs_e2e::paths;
 use metafs_e2e::wait::eventually;
@@ -15,6 +15,7 @@ use super::setup::{
     BACKUP_TIMEOUT, LeaderCache, Setup, check_backup, stop, wait_for_backup, wait_until_idle,
     while_polling,
 };
+use crate::user::USER;
 use crate::webhdfs::args::Scale;
 use crate::webhdfs::report::{Goal, Report, Row};
 use crate::webhdfs::rows;
@@ -59,7 +60,7 @@ async fn measure_under_load(
     let (rate, duration) = (scale.backup.rate, scale.backup.lag_duration);
     let addresses = cluster.addresses_leader_first().await?;
     let load = Load {
-        template: RequestTemplate::new("PUT", "op=CREATE&data=true", addresses[0]),
+        template: RequestTemplate::new(USER, "PUT", "op=CREATE&data=true", addresses[0]),
         addresses,
         connections: CONNECTIONS,
         pipeline: 1,
@@ -136,7 +137,7 @@ async fn measure_single_writes(
 ) -> anyhow::Result<Row> {
     let mut leader = LeaderCache::new(cluster).await?;
     let address = cluster.server(leader.index).webhdfs_address();
-    let mut client = webhdfs::Client::of(address, SUPERUSER);
+    let mut client = webhdfs::Client::of(address, USER);
     let mut times = Vec::with_capacity(count);
     for number in 0..count {
         wait_for_backup(cluster).await?;

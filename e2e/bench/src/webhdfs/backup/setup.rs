@@ -72,6 +72,7 @@ impl<'a> Setup<'a> {
         let cluster = self.start(mode).await?;
         cluster.form(&[0, 1, 2]).await?;
         cluster.wait_until_ready().await?;
+        crate::user::give_root(&cluster).await?;
         if mode == Some(BackupMode::AsyncUpload) {
             wait_for_backup(&cluster).await?;
         }
