@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_hadoop_client::block_digest::BlockSums;
+use metafs_load::on_behalf;
 use metafs_namespace::block_backup::Piece;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_util::task::AbortOnDropHandle;
@@ -131,10 +132,10 @@ impl ObjectReader {
             };
             let (object, end) = (self.object.clone(), self.requested + count);
             let range = object.layout.range(self.requested..end);
-            self.pending.push_back(AbortOnDropHandle::new(tokio::spawn(async move {
+            self.pending.push_back(AbortOnDropHandle::new(tokio::spawn(on_behalf(async move {
                 let bytes = object.shelf.get(&object.layout.name, range).await?;
                 Ok(Answer { bytes, end, _memory: memory })
-            })));
+            }))));
             self.requested = end;
         }
     }

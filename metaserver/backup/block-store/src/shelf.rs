@@ -9,10 +9,10 @@ use bytes::Bytes;
 use metafs_backup::objects::Requests;
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_backup_stores::{Bucket, Stores, era_path};
+use metafs_load::Gate;
 use metafs_namespace::block_backup::{Eras, Piece};
 use metafs_namespace::settings::BlockPlace;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
 
 use crate::homes::Originals;
 use crate::layout::Layout;
@@ -28,7 +28,7 @@ pub(crate) const PAGE: usize = 1000;
 /// Limit of the reads from one store at a time, and so of their file descriptors.
 const MAX_READS: usize = 32;
 
-type Connection = (Arc<dyn Bucket>, Requests, Arc<Semaphore>);
+type Connection = (Arc<dyn Bucket>, Requests, Gate);
 
 /// The connections of a server to the stores with blocks.
 #[derive(Debug)]
@@ -93,7 +93,7 @@ impl Buckets {
             Stores::connect(&place.location().map_err(invalid)?, self.credentials.clone())?;
         let bucket = stores.bucket().ok_or_else(|| invalid(format!("{place} is no bucket")))?;
         let requests = Requests::new(bucket.clone());
-        let connection = (bucket, requests, Arc::new(Semaphore::new(MAX_READS)));
+        let connection = (bucket, requests, Gate::new(MAX_READS));
         known.push((place.clone(), connection.clone()));
         Ok(connection)
     }
@@ -104,7 +104,7 @@ impl Buckets {
 pub struct Shelf {
     bucket: Arc<dyn Bucket>,
     requests: Requests,
-    reads: Arc<Semaphore>,
+    reads: Gate,
     /// Ends with a slash.
     path: String,
     pub(crate) era: u64,
@@ -132,7 +132,7 @@ impl Shelf {
     /// Reads a range. An object that is missing or too short gives fewer bytes.
     pub(crate) async fn get(&self, name: &str, range: Range<u64>) -> Result<Bytes, StoreError> {
         let attempt = || async {
-            let _turn = self.reads.acquire().await;
+            let _turn = self.reads.enter().await;
             self.bucket.get_range(self.whole(name), range.clone()).await
         };
         Ok(self.requests().send(attempt).await?.unwrap_or_default())

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use metafs_load::Gate;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
 
 use crate::binding::{Accepted, Context, Credentials, Mechanisms};
 use crate::error::{Error, ErrorKind};
@@ -54,7 +54,7 @@ pub struct Acceptor(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     config: AcceptorConfig,
-    threads: Arc<Semaphore>,
+    threads: Gate,
     state: Mutex<State>,
 }
 
@@ -70,7 +70,7 @@ struct State {
 impl Acceptor {
     /// Creates an acceptor that has passed [`Acceptor::check`]. This blocks.
     pub fn new(config: AcceptorConfig) -> Result<Self, Error> {
-        let threads = Arc::new(Semaphore::new(THREADS));
+        let threads = Gate::new(THREADS);
         let acceptor = Self(Arc::new(Shared { config, threads, state: Mutex::default() }));
         acceptor.check()?;
         Ok(acceptor)
@@ -196,15 +196,7 @@ impl Acceptor {
             return Err(Error::new(ErrorKind::Refused, message));
         }
         let acceptor = self.clone();
-        let work = async {
-            let permit = self.0.threads.clone().acquire_owned().await.ok()?;
-            let accept = move || {
-                // The thread keeps it also if the client has left.
-                let _permit = permit;
-                acceptor.accept_now(&token, mechanisms)
-            };
-            tokio::task::spawn_blocking(accept).await.ok()
-        };
+        let work = self.0.threads.run_blocking(move || acceptor.accept_now(&token, mechanisms));
         tokio::time::timeout(TIMEOUT, work).await.ok().flatten().unwrap_or_else(|| {
             Err(Error::new(ErrorKind::Busy, "the server is too busy to check the ticket"))
         })

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use metafs_namespace::FsError;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::{ErrorKind, FsError};
 pub use metafs_types::block_catalog::{DatanodeAddress, Question};
 use tokio::sync::Mutex;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::replicas::BlockAccess;
 use crate::{Backend, Freshness};
@@ -58,25 +59,30 @@ pub trait Catalog: Send + Sync {
 pub struct LocalCatalog {
     backend: Arc<dyn Backend>,
     /// The applied state has all that the leader had acknowledged before this time.
-    caught_up: Mutex<Option<Instant>>,
+    caught_up: Arc<Mutex<Option<Instant>>>,
 }
 
 impl LocalCatalog {
     pub fn new(backend: Arc<dyn Backend>) -> Self {
-        Self { backend, caught_up: Mutex::default() }
+        Self { backend, caught_up: Arc::default() }
     }
 
     /// Applies all that the leader has acknowledged so far. Concurrent calls share a question.
     async fn catch_up(&self) -> Result<(), FsError> {
         let wanted = Some(Instant::now());
-        let mut caught_up = self.caught_up.lock().await;
-        if *caught_up <= wanted {
-            tokio::time::sleep(GATHERING).await;
-            let asked = Instant::now();
-            self.backend.catch_up(Freshness::Relayed).await?;
-            *caught_up = Some(asked);
-        }
-        Ok(())
+        let (backend, caught_up) = (self.backend.clone(), self.caught_up.clone());
+        // A task of its own, so that it holds no lock while it waits for its user's turn.
+        let task = AbortOnDropHandle::new(tokio::spawn(async move {
+            let mut caught_up = caught_up.lock().await;
+            if *caught_up <= wanted {
+                tokio::time::sleep(GATHERING).await;
+                let asked = Instant::now();
+                backend.catch_up(Freshness::Relayed).await?;
+                *caught_up = Some(asked);
+            }
+            Ok(())
+        }));
+        task.await.unwrap_or_else(|_| Err(FsError::new(ErrorKind::Retriable, "The server stops")))
     }
 }
 

@@ -8,8 +8,8 @@ use std::time::Duration;
 use futures::future::{BoxFuture, Shared};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
+use metafs_load::{Gate, on_behalf};
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
 
 /// How long a result is used. It is short, because a pod gets a new address with each start.
@@ -31,12 +31,12 @@ type Lookup = Shared<BoxFuture<'static, (Arc<[IpAddr]>, Instant)>>;
 /// All clients share one lookup for each name.
 pub struct HostNames {
     lookups: Mutex<HashMap<String, Lookup>>,
-    threads: Arc<Semaphore>,
+    threads: Gate,
 }
 
 impl Default for HostNames {
     fn default() -> Self {
-        Self { lookups: Mutex::default(), threads: Arc::new(Semaphore::new(THREADS)) }
+        Self { lookups: Mutex::default(), threads: Gate::new(THREADS) }
     }
 }
 
@@ -77,15 +77,17 @@ impl HostNames {
 }
 
 /// Starts a lookup, which ends even if no client waits for it any more.
-fn start(name: String, threads: Arc<Semaphore>) -> Lookup {
-    let lookup =
-        resolve(name, threads).map(|addresses| (addresses, Instant::now())).boxed().shared();
+fn start(name: String, threads: Gate) -> Lookup {
+    let lookup = on_behalf(resolve(name, threads))
+        .map(|addresses| (addresses, Instant::now()))
+        .boxed()
+        .shared();
     tokio::spawn(lookup.clone());
     lookup
 }
 
-async fn resolve(name: String, threads: Arc<Semaphore>) -> Arc<[IpAddr]> {
-    let _thread = threads.acquire().await;
+async fn resolve(name: String, threads: Gate) -> Arc<[IpAddr]> {
+    let _thread = threads.enter().await;
     match tokio::net::lookup_host((name.as_str(), 0)).await {
         Ok(addresses) => addresses.map(|address| address.ip().to_canonical()).collect(),
         Err(error) => {

@@ -16,6 +16,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{Semaphore, oneshot};
 
 use crate::cost;
+use crate::gate::work_for;
 use crate::share::{Load, Share};
 
 /// Limits the reads of tasks that take no turns, such as the check of a token over HTTP.
@@ -124,8 +125,9 @@ impl Progress {
         // A set of futures within the call polls only those that were woken.
         self.readers.drain(..).filter(|waker| !waker.will_wake(cx.waker())).for_each(Waker::wake);
         let _former = FormerMode(MODE.replace(Mode::InSlot));
-        cost::begin_turn();
+        share.begin_turn();
         let result = cost::poll_call(call, cx, &mut self.cost);
+        work_for(None);
         // For turns, the disk counts as one more thread, which the concurrent reads divide.
         let part = cost::of_turn().as_nanos() as u64 / share.load.slots.lock().used().max(1);
         drop(slot);

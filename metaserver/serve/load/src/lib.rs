@@ -10,10 +10,12 @@
 //! - [`cost`]: measures a turn, and estimates what happens outside of it.
 //! - `window`: how many writes of a user may be in Raft. Pure. `writes` lets the others wait.
 //! - `slots`: whose calls read the disk. Pure. [`disk`] lets the others wait.
+//! - [`Gate`]: slots for all else that only some calls may do at a time.
 //! - [`usage`]: the top users, operations and caller contexts.
 
 pub mod cost;
 pub mod disk;
+mod gate;
 mod per_thread;
 mod queue;
 mod share;
@@ -23,6 +25,7 @@ pub mod usage;
 mod window;
 mod writes;
 
+pub use gate::{Gate, Permit, on_behalf};
 pub use per_thread::PerThread;
 pub use share::{Lane, Load, Share};
 pub use turns::Ticket;

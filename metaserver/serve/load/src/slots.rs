@@ -1,4 +1,4 @@
-//! Decides whose calls read the disk. Pure.
+//! Decides whose calls read the disk, or pass a gate. Pure.
 //!
 //! A free slot goes to the account that has the fewest for its weight. So busy accounts get disk
 //! time by weight, however long their reads are.
@@ -11,6 +11,28 @@ use foldhash::HashMap;
 const SLOTS: u64 = 64;
 /// With so many in use, only an account that has none gets a slot.
 pub(crate) const SHARED_SLOTS: u64 = 48;
+
+/// The account of the work that the server does for no single user.
+pub(crate) const SERVER: usize = usize::MAX;
+
+#[derive(Clone, Copy)]
+pub(crate) enum Limit {
+    Disk,
+    /// So many slots. A user gets none who has three times as many as are free.
+    Total(u64),
+    /// So many slots for each account.
+    Each(u64),
+}
+
+impl Limit {
+    fn has_room(self, used: u64, id: usize, own: u64) -> bool {
+        match self {
+            Self::Disk => used < if own == 0 { SLOTS } else { SHARED_SLOTS },
+            Self::Total(total) => used < total && (id == SERVER || own < 3 * (total - used)),
+            Self::Each(each) => own < each,
+        }
+    }
+}
 
 struct Reader<W> {
     weight: u64,
@@ -26,11 +48,16 @@ pub(crate) struct Slots<W> {
     readers: HashMap<usize, Reader<W>>,
     used: u64,
     places: u64,
+    limit: Limit,
 }
 
 impl<W> Slots<W> {
     pub fn new() -> Self {
-        Self { readers: HashMap::default(), used: 0, places: 0 }
+        Self::with_limit(Limit::Disk)
+    }
+
+    pub fn with_limit(limit: Limit) -> Self {
+        Self { readers: HashMap::default(), used: 0, places: 0, limit }
     }
 
     pub fn used(&self) -> u64 {
@@ -48,13 +75,21 @@ impl<W> Slots<W> {
         let new = Reader { weight: 1, used: 0, place: self.places, waiting: VecDeque::new() };
         let own = self.readers.entry(id).or_insert(new);
         own.weight = weight.max(1).into();
-        if !has_room(self.used, own.used) {
+        if !self.limit.has_room(self.used, id, own.used) {
             own.waiting.push_back(call);
             return None;
         }
         own.used += 1;
         self.used += 1;
         Some(call)
+    }
+
+    /// Removes the first waiting calls of an account, as far as they are cancelled.
+    pub fn forget(&mut self, id: usize, is_cancelled: impl Fn(&W) -> bool) {
+        let Some(own) = self.readers.get_mut(&id) else { return };
+        while own.waiting.front().is_some_and(&is_cancelled) {
+            own.waiting.pop_front();
+        }
     }
 
     /// Frees a slot. Returns the call that gets it, with its account.
@@ -65,21 +100,16 @@ impl<W> Slots<W> {
         if own.used == 0 && own.waiting.is_empty() {
             self.readers.remove(&id);
         }
-        let waiting = self.readers.iter_mut().filter(|(_, own)| !own.waiting.is_empty());
+        let waiting = self.readers.iter_mut().filter(|(id, own)| {
+            !own.waiting.is_empty() && self.limit.has_room(self.used, **id, own.used)
+        });
         let (id, next) =
             waiting.min_by_key(|(_, own)| ((own.used << 32) / own.weight, own.place))?;
-        if !has_room(self.used, next.used) {
-            return None;
-        }
         self.places += 1;
         self.used += 1;
         (next.used, next.place) = (next.used + 1, self.places);
         Some((*id, next.waiting.pop_front()?))
     }
-}
-
-fn has_room(used: u64, own: u64) -> bool {
-    used < if own == 0 { SLOTS } else { SHARED_SLOTS }
 }
 
 #[cfg(test)]

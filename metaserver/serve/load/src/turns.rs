@@ -18,6 +18,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::cost;
 use crate::disk::Progress;
+use crate::gate::work_for;
 use crate::share::{Account, Lane, Load, Share, State};
 use crate::usage::{Amount, Operation};
 
@@ -56,7 +57,7 @@ impl Share {
                 return Poll::Pending;
             }
         } else if self.load.is_free.load(Ordering::Relaxed) && !self.load.is_short_of_threads() {
-            cost::begin_turn();
+            self.begin_turn();
             return Poll::Ready(());
         }
         let (id, has_grant) = (self.account.id, ticket.0.take().is_some());
@@ -64,7 +65,7 @@ impl Share {
         let may_begin =
             if has_grant { !state.queue.has_overrun(id) } else { state.queue.is_free() };
         if may_begin && !self.load.is_short_of_threads() {
-            cost::begin_turn();
+            self.begin_turn();
             return Poll::Ready(());
         }
         let waiter = ticket.0.insert(Arc::default());
@@ -75,8 +76,14 @@ impl Share {
         Poll::Pending
     }
 
+    pub(crate) fn begin_turn(&self) {
+        work_for(Some(self));
+        cost::begin_turn();
+    }
+
     /// Charges the account for the turn.
     pub fn end_turn(&self) {
+        work_for(None);
         let mut unpaid = self.load.unpaid.own();
         unpaid.turns.push((self.account.clone(), cost::of_turn()));
         unpaid.cost += cost::of_turn();

@@ -29,8 +29,8 @@ use axum::routing::get;
 use axum::{Extension, Router};
 use metafs_auth::Visitor;
 use metafs_frontend::Role;
+use metafs_load::Gate;
 use metafs_namespace::FsError;
-use tokio::sync::Mutex;
 
 pub use facts::{Addresses, Facts, Source};
 pub use snapshots::SnapshotLists;
@@ -43,7 +43,7 @@ const XML: &str = "text/xml; charset=utf-8";
 struct Monitoring {
     source: Arc<dyn Source>,
     /// Held while beans are built, so that a flood of requests takes one thread.
-    turn: Arc<Mutex<()>>,
+    turn: Gate,
 }
 
 pub fn router(source: Arc<dyn Source>) -> Router {
@@ -51,7 +51,7 @@ pub fn router(source: Arc<dyn Source>) -> Router {
         .route("/jmx", get(get_jmx))
         .route("/conf", get(get_conf))
         .route("/isActive", get(is_active))
-        .with_state(Monitoring { source, turn: Arc::default() })
+        .with_state(Monitoring { source, turn: Gate::new(1) })
 }
 
 fn answer(content_type: &'static str, (status, body): (StatusCode, String)) -> Response {
@@ -73,15 +73,17 @@ async fn get_jmx(
         Some(Extension(Ok(visitor))) => state.source.shows_users_to(&visitor.identity.user).await,
         _ => false,
     };
-    let turn = state.turn.lock_owned().await;
-    let built = tokio::task::spawn_blocking(move || {
-        let _turn = turn;
-        let facts = state.source.facts(shows_users);
+    let Monitoring { source, turn } = state;
+    let built = turn.run_blocking(move || {
+        let facts = source.facts(shows_users);
         jmx::answer(&facts, first(&query, "qry"), first(&query, "get"))
     });
     match built.await {
-        Ok(built) => answer(JSON, built),
-        Err(error) => answer(TEXT, (StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n"))),
+        Some(built) => answer(JSON, built),
+        None => answer(
+            TEXT,
+            (StatusCode::INTERNAL_SERVER_ERROR, "Cannot build the beans; see the log\n".to_owned()),
+        ),
     }
 }
 

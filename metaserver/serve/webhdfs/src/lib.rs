@@ -46,7 +46,6 @@ mod request;
 mod server;
 mod snapshots;
 mod tokens;
-mod transfers;
 mod upload;
 mod write;
 mod xattr_codec;

@@ -5,11 +5,14 @@ use std::sync::Arc;
 use axum::Router;
 use metafs_auth::Impersonation;
 use metafs_frontend::Backend;
+use metafs_load::Gate;
 
 use crate::limits::Limits;
 use crate::metrics::WebMetrics;
 use crate::page::{self, Pages};
-use crate::transfers::Transfers;
+
+/// The files that a server relays at the same time. Each has up to three connections.
+const TRANSFERS: usize = 64;
 
 /// The WebHDFS frontend of a server. [`crate::serve`] runs it.
 pub struct WebHdfsServer {
@@ -18,7 +21,7 @@ pub struct WebHdfsServer {
     pub(crate) limits: Limits,
     pub(crate) metrics: WebMetrics,
     pub(crate) pages: Pages,
-    pub(crate) transfers: Transfers,
+    pub(crate) transfers: Gate,
 }
 
 impl WebHdfsServer {
@@ -34,7 +37,7 @@ impl WebHdfsServer {
         router: Router,
     ) -> Arc<Self> {
         let impersonation = Impersonation::new("webhdfs");
-        let transfers = Transfers::new();
+        let transfers = Gate::new(TRANSFERS);
         Arc::new(Self {
             pages: Pages { router },
             backend,

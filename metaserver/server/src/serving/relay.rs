@@ -2,15 +2,16 @@
 //!
 //! A WebHDFS client takes the server that has its data for a DataNode, which outlasts a failover.
 
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use metafs_admin_api::{ClientError, ErrorCode, RelayRequest, Relayed};
 use metafs_consensus::ProposeError;
+use metafs_load::{Gate, on_behalf};
 use metafs_namespace::{Command, Op};
 use metafs_store::command;
-use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::replica::{Applied, Replica};
@@ -20,7 +21,7 @@ use crate::state::ServerState;
 const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Limits the requests to the leader, so that clients cannot take all connections of its admin port.
-static RELAYS: Semaphore = Semaphore::const_new(6);
+static RELAYS: LazyLock<Gate> = LazyLock::new(|| Gate::new(6));
 /// How long a request waits for that.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -79,10 +80,10 @@ async fn send(
     let unauthenticated = !server.config().security.authenticates();
     let (is_read, request) = (command.is_none(), RelayRequest { command, unauthenticated });
     // A task of its own, so that it holds no permit while it waits for its user's turn.
-    let task = AbortOnDropHandle::new(tokio::spawn(async move {
-        let _permit = tokio::time::timeout(QUEUE_TIMEOUT, RELAYS.acquire()).await.ok()?;
+    let task = AbortOnDropHandle::new(tokio::spawn(on_behalf(async move {
+        let _permit = tokio::time::timeout(QUEUE_TIMEOUT, RELAYS.enter()).await.ok()?;
         Some(client.relay(&request).await)
-    }));
+    })));
     let sent = task.await.map_err(|error| ProposeError::OutcomeUnknown(error.to_string()))?;
     let busy = || ProposeError::Retriable("Too many requests wait for the leader; retry".into());
     sent.ok_or_else(busy)?.map_err(|failure| {

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::IpAddr;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use metafs_datanodes::{Location, Registration};
@@ -9,15 +10,15 @@ use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::Link;
 use metafs_hadoop_client::visible_length;
 use metafs_hadoop_proto::hdfs::ExtendedBlockProto;
+use metafs_load::Gate;
 use metafs_namespace::blocks::Block;
 use tokio::net::TcpStream;
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::access::BlockAccess;
 
 /// Limits the questions about lengths of this process, and so their file descriptors.
-static QUESTIONS: Semaphore = Semaphore::const_new(32);
+static QUESTIONS: LazyLock<Gate> = LazyLock::new(|| Gate::new(32));
 
 /// Time for one DataNode to tell a length, and the number of DataNodes that are asked.
 const QUESTION_TIMEOUT: Duration = Duration::from_secs(4);
@@ -77,7 +78,7 @@ impl BlockAccess {
         for datanode in locations.iter().take(MAX_ASKED) {
             let Registration { ip, rpc_port, .. } = datanode.datanode.registration;
             let question = Box::pin(async {
-                let _permit = QUESTIONS.acquire().await;
+                let _permit = QUESTIONS.enter().await;
                 self.ask_length(user, pool, block, datanode).await
             });
             match timeout(QUESTION_TIMEOUT, question).await.unwrap_or_else(|late| Err(late.into()))

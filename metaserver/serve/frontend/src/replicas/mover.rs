@@ -5,7 +5,7 @@
 //! inline file. If the leader fails, the client's retry replaces the temporary file.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
@@ -13,13 +13,13 @@ use metafs_datanodes::{Location, placement};
 use metafs_hadoop_client::checksum::is_valid_block_size;
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::{BlockWriter, Durability};
+use metafs_load::{Gate, on_behalf};
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, CreateOptions, IfExists, content_digest};
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::undelete::TEMPORARY_PREFIX;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Layout, Mutation, Reply, path};
-use tokio::sync::Mutex;
 use tokio::time::{sleep, timeout};
 
 use super::access::BlockAccess;
@@ -29,8 +29,8 @@ use crate::new_file::{NewFile, Route, Start};
 use crate::{storage_policy, storage_type};
 
 /// Limits the moves of this process, and so their memory and file descriptors.
-/// The inode id selects the lock, so two moves of one file never share their temporary file.
-static MOVES: [Mutex<()>; 4] = [const { Mutex::const_new(()) }; 4];
+/// The inode id selects the gate, so two moves of one file never share their temporary file.
+static MOVES: LazyLock<[Gate; 4]> = LazyLock::new(Default::default);
 
 /// The user in the block tokens of a move.
 const USER: &str = "metafs";
@@ -170,14 +170,13 @@ async fn move_file(backend: &Arc<dyn Backend>, file: File) -> Result<(), FsError
         holder: format!("metafs-move-{:016x}", rand::random::<u64>()),
         file,
     };
-    let lock = MOVES[task.file.status.inode as usize % MOVES.len()].lock();
-    let busy = |_| retriable(format!("{path} waits for other files that move to DataNodes; retry"));
-    let permit = timeout(QUEUE_TIMEOUT, lock).await.map_err(busy)?;
+    let gate = &MOVES[task.file.status.inode as usize % MOVES.len()];
+    let busy = retriable("other files move there first; retry");
     // A task of its own removes the temporary file even if the client closes its connection.
-    let result = tokio::spawn(async move {
-        let _permit = permit;
+    let result = tokio::spawn(on_behalf(async move {
+        let _permit = timeout(QUEUE_TIMEOUT, gate.enter()).await.map_err(|_| busy)?;
         task.run().await
-    });
+    }));
     let result = result.await.unwrap_or_else(|_| Err(retriable("The server stops")));
     result.map_err(|FsError { kind, message }| {
         let kind = match kind {

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use metafs_load::{Lane, Load, Share};
+use metafs_load::{Gate, Lane, Load, Share};
 use parking_lot::Mutex;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
@@ -51,6 +51,8 @@ pub struct Connections {
     epoch: Instant,
     table: Mutex<Table>,
     memory: Semaphore,
+    /// One call of each account waits for memory, so that accounts take turns.
+    memory_queue: Gate,
     last_reclaim_ms: AtomicU64,
     memory_used: Gauge,
     memory_refusals: Counter,
@@ -107,6 +109,7 @@ impl Connections {
             epoch: Instant::now(),
             table: Mutex::default(),
             memory: Semaphore::new(reservation::permits(capacity.memory) as usize),
+            memory_queue: Gate::for_each_account(1),
             last_reclaim_ms: AtomicU64::new(0),
             memory_used: Gauge::default(),
             memory_refusals: Counter::default(),

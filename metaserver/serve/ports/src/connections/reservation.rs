@@ -106,6 +106,7 @@ impl MemoryReservation {
         let connections = &client.0.connections;
         let mut reclaim = interval(RECLAIM_INTERVAL);
         let acquire = async {
+            let _first = connections.memory_queue.enter().await;
             let mut acquire = pin!(connections.memory.acquire_many(more));
             loop {
                 tokio::select! {

@@ -1,21 +1,22 @@
 //! Finds the bytes that a token stands for: in memory, in the namespace, or on DataNodes.
 
+use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use metafs_frontend::replicas::Connector;
 use metafs_frontend::replicas::reader::Reader;
 use metafs_frontend::{CommittedView, Freshness};
+use metafs_load::Gate;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::{FsError, Layout};
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::token::{Claim, Extent};
 use crate::server::RpcServer;
 
 /// Limits the reads from DataNodes of this process, and so their file descriptors.
-static FETCHES: Semaphore = Semaphore::const_new(16);
+static FETCHES: LazyLock<Gate> = LazyLock::new(|| Gate::new(16));
 
 /// Time for a read from DataNodes. It is less than the 60 s that the client waits.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(55);
@@ -127,7 +128,7 @@ async fn fetch(
     {
         datanodes.wait_for_replica(&first.block, REPORT_TIMEOUT).await;
     }
-    let _permit = FETCHES.acquire().await;
+    let _permit = FETCHES.enter().await;
     let mut reader = Reader::new(connector, blocks, extent.offset..extent.offset + extent.length);
     let mut bytes = Vec::with_capacity(extent.length as usize);
     while let Some(part) = reader.next().await? {

@@ -3,10 +3,10 @@
 use axum::response::Response;
 use metafs_auth::Visitor;
 use metafs_frontend::{groups, require_superuser};
+use metafs_load::Gate;
 use metafs_namespace::FsError;
 use metafs_types::Top;
 use serde::{Deserialize, Serialize};
-use tokio::sync::Mutex;
 
 use crate::error::invalid;
 use crate::host::Host;
@@ -27,7 +27,7 @@ struct Answer {
 #[derive(Default)]
 pub(crate) struct Load {
     /// Visitors ask one after the other, because the admin ports are small.
-    turn: Mutex<()>,
+    turn: Gate,
 }
 
 impl Load {
@@ -46,7 +46,7 @@ impl Load {
         let minutes @ 1..=Top::MAX_MINUTES = period.minutes.unwrap_or(1) else {
             return Err(invalid(format!("The minutes must be from 1 to {}.", Top::MAX_MINUTES)));
         };
-        let (_turn, mut answer) = (self.turn.lock().await, Answer::default());
+        let (_turn, mut answer) = (self.turn.enter().await, Answer::default());
         for (member, top) in host.loads(minutes).await {
             match top {
                 Some(top) => answer.top = answer.top.and(top),

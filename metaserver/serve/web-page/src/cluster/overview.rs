@@ -8,11 +8,12 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use futures::future::{join, join_all};
 use metafs_auth::Visitor;
+use metafs_load::Gate;
 use metafs_namespace::FsError;
 use metafs_types::verdict::{self, Facts};
 use metafs_types::{MemberFields, Status};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio::sync::Mutex;
 
 use super::activity::{self, Activity};
 use super::member::Member;
@@ -24,7 +25,10 @@ use crate::relay::Relay;
 const MAX_AGE: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
-pub(crate) struct Overview(Mutex<Option<(Instant, Bytes)>>);
+pub(crate) struct Overview {
+    turn: Gate,
+    last: Mutex<Option<(Instant, Bytes)>>,
+}
 
 impl Overview {
     pub async fn get(
@@ -34,12 +38,14 @@ impl Overview {
         activity: &Activity,
         visitor: &Visitor,
     ) -> Result<Response, FsError> {
-        let mut last = self.0.lock().await;
-        let bytes = match &*last {
-            Some((time, bytes)) if time.elapsed() < MAX_AGE => bytes.clone(),
+        let _turn = self.turn.enter().await;
+        let last = self.last.lock().clone();
+        let bytes = match last {
+            Some((time, bytes)) if time.elapsed() < MAX_AGE => bytes,
             _ => {
                 let bytes = Bytes::from(gather(host, relay, activity, visitor).await?.to_string());
-                last.insert((Instant::now(), bytes)).1.clone()
+                *self.last.lock() = Some((Instant::now(), bytes.clone()));
+                bytes
             }
         };
         Ok(([(CONTENT_TYPE, "application/json")], bytes).into_response())

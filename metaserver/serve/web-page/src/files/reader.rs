@@ -7,12 +7,14 @@ use axum::response::Response;
 use metafs_auth::{Visitor, audit};
 use metafs_datanodes::Datanodes;
 use metafs_frontend::{CommittedView, groups};
+use metafs_load::{Gate, on_behalf};
 use metafs_namespace::Restriction::{Following, HandedOver, Importing};
 use metafs_namespace::permission::check_superuser;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
+use parking_lot::Mutex;
 use serde::Serialize;
-use tokio::sync::{Mutex, Semaphore};
 use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::error::not_now;
 use crate::host::Host;
@@ -40,17 +42,20 @@ pub(crate) struct Scope<'a, 'v> {
     pub is_secure: bool,
 }
 
+#[derive(Clone)]
 pub(crate) struct Reader {
     host: Arc<dyn Host>,
-    catching_up: Semaphore,
-    /// One read runs at a time. This has the earliest start of the next one.
-    turn: Arc<Mutex<Instant>>,
+    catching_up: Gate,
+    /// One read runs at a time.
+    turn: Gate,
+    /// The earliest start of the next one.
+    rest_until: Arc<Mutex<Instant>>,
 }
 
 impl Reader {
     pub fn new(host: Arc<dyn Host>) -> Self {
-        let turn = Arc::new(Mutex::new(Instant::now()));
-        Self { host, catching_up: Semaphore::new(CATCHING_UP), turn }
+        let rest_until = Arc::new(Mutex::new(Instant::now()));
+        Self { host, catching_up: Gate::new(CATCHING_UP), turn: Gate::new(1), rest_until }
     }
 
     pub async fn run<T: Serialize + Send + 'static>(
@@ -83,17 +88,30 @@ impl Reader {
         path: String,
         read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, FsError> {
+        // A task of its own, so that it holds no permit while it waits for its user's turn.
+        let task = tokio::spawn(on_behalf(self.clone().wait_and_scan(caller, path, read)));
+        let found = AbortOnDropHandle::new(task).await.unwrap_or(Ok(None))?;
+        found.ok_or_else(|| not_now("The server has stopped the read."))
+    }
+
+    async fn wait_and_scan<T: Send + 'static>(
+        self,
+        caller: Caller,
+        path: String,
+        read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure> + Send + 'static,
+    ) -> Result<Option<T>, FsError> {
         let wait = async {
-            let permit = self.catching_up.acquire().await;
+            let permit = self.catching_up.enter().await;
             self.host.catch_up().await?;
             drop(permit);
-            let turn = self.turn.clone().lock_owned().await;
-            tokio::time::sleep_until((*turn).into()).await;
+            let turn = self.turn.enter().await;
+            let start = *self.rest_until.lock();
+            tokio::time::sleep_until(start.into()).await;
             Ok::<_, FsError>(turn)
         };
         let busy = |_| not_now("The server is busy with other visitors of the page.");
-        let mut turn = timeout(QUEUE_TIMEOUT, wait).await.map_err(busy)??;
-        let host = self.host.clone();
+        let turn = timeout(QUEUE_TIMEOUT, wait).await.map_err(busy)??;
+        let Self { host, rest_until, .. } = self;
         let task = tokio::task::spawn_blocking(move || {
             let (started, mut found) = (Instant::now(), None);
             let result = host.scan(Box::new(|view| {
@@ -116,9 +134,10 @@ impl Reader {
                 Ok(())
             }));
             // So all visitors together take half a core at most.
-            *turn = Instant::now() + started.elapsed();
+            *rest_until.lock() = Instant::now() + started.elapsed();
+            drop(turn);
             result.map(|()| found)
         });
-        task.await.unwrap_or(Ok(None))?.ok_or_else(|| not_now("The server has stopped the read."))
+        task.await.unwrap_or(Ok(None))
     }
 }

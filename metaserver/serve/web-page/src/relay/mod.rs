@@ -16,10 +16,10 @@ use axum::http::Method;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use metafs_auth::Visitor;
+use metafs_load::{Gate, Permit};
 use metafs_namespace::{ErrorKind, FsError, path};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
 use crate::error::{invalid, not_now};
@@ -73,13 +73,13 @@ enum Located {
 
 pub(crate) struct Relay {
     host: Arc<dyn Host>,
-    transfers: Arc<Semaphore>,
-    calls: Arc<Semaphore>,
+    transfers: Gate,
+    calls: Gate,
 }
 
-async fn admit(limit: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, FsError> {
-    let permit = timeout(QUEUE_TIMEOUT, limit.clone().acquire_owned()).await;
-    permit.ok().and_then(Result::ok).ok_or_else(|| not_now("The server relays too many requests."))
+async fn admit(limit: &Gate) -> Result<Permit, FsError> {
+    let permit = timeout(QUEUE_TIMEOUT, limit.enter()).await;
+    permit.map_err(|_| not_now("The server relays too many requests."))
 }
 
 impl Target<'_> {
@@ -90,7 +90,7 @@ impl Target<'_> {
 
 impl Relay {
     pub fn new(host: Arc<dyn Host>) -> Self {
-        let [transfers, calls] = [TRANSFERS, CALLS].map(|limit| Arc::new(Semaphore::new(limit)));
+        let [transfers, calls] = [TRANSFERS, CALLS].map(Gate::new);
         Self { host, transfers, calls }
     }
 

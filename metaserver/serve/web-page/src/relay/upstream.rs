@@ -10,11 +10,11 @@ use axum::response::{IntoResponse, Response};
 use futures::{Stream, StreamExt as _, stream};
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper_util::rt::TokioIo;
+use metafs_load::Permit;
 use metafs_namespace::{ErrorKind, FsError};
 use metafs_tls::{Tls, host_of};
 use serde::de::DeserializeOwned;
 use tokio::net::TcpStream;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -118,7 +118,7 @@ impl Answer {
     }
 
     /// Streams the answer to the browser, as JSON. Of the peer's headers it keeps only the length.
-    pub fn pass_on(self, permit: OwnedSemaphorePermit) -> Response {
+    pub fn pass_on(self, permit: Permit) -> Response {
         let (head, body) = self.response.into_parts();
         let held = (self.upstream, permit);
         let body = Body::from_stream(parts(body).inspect(move |_| {

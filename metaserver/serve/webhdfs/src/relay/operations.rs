@@ -16,6 +16,7 @@ use metafs_frontend::replicas::{BlockAccess, Connector, mover};
 use metafs_frontend::{CommittedView, Freshness};
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::Link;
+use metafs_load::Permit;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::storage_policy::StoragePolicy;
@@ -34,7 +35,6 @@ use crate::error::WebHdfsError;
 use crate::opened::OpenedFile;
 use crate::ops::Op;
 use crate::request::{Answer, Call, Outcome};
-use crate::transfers::Permit;
 use crate::{json, opened, upload, write};
 
 /// Memory for the packets of a transfer, and for the list of a file's blocks.
@@ -52,9 +52,9 @@ struct Transfer {
 impl Transfer {
     async fn start(call: &Call<'_>) -> Result<Box<Self>, WebHdfsError> {
         let max_wait = call.server.limits.memory_timeout;
-        let permit = timeout(max_wait, call.server.transfers.admit(&call.caller.user)).await;
+        let permit = timeout(max_wait, call.server.transfers.enter()).await;
         let busy = || WebHdfsError::busy("The server relays too many files; try again");
-        let permit = permit.ok().flatten().ok_or_else(busy)?;
+        let permit = permit.ok().ok_or_else(busy)?;
         let mut memory = call.client.reservation();
         if !memory.resize_within(MEMORY, max_wait).await {
             return Err(WebHdfsError::no_memory());
