@@ -6,9 +6,9 @@ use metafs_namespace::{Caller, ErrorKind, Failure, FsError, ListCheck};
 use crate::backend::{Backend, CommittedView, Freshness};
 
 /// Entries that one query reads. Commands are applied between the queries.
-pub(crate) const STEP: usize = 1000;
+const STEP: usize = 1000;
 /// Entries that a check reads before it gives up.
-pub(crate) const LIMIT: usize = 1_000_000;
+const LIMIT: usize = 1_000_000;
 
 /// Returns the totals of `path` if the caller may see them.
 ///
@@ -43,16 +43,16 @@ pub async fn query(
             check = next;
             tokio::task::yield_now().await;
         }
-        Err(too_long(caller, path, "Count"))
+        Err(too_long(caller, path))
     })
     .await
 }
 
-/// The error of a check that has reached [`LIMIT`]. `verb`: what the caller wants to do.
-pub(crate) fn too_long(caller: &Caller, path: &str, verb: &str) -> FsError {
+/// The error of a check that has reached [`LIMIT`].
+fn too_long(caller: &Caller, path: &str) -> FsError {
     let message = format!(
         "Permission denied: checking whether {} may list all of {path} needs more than {LIMIT} \
-         entries. {verb} its subdirectories, or ask a superuser",
+         entries. Count its subdirectories, or ask a superuser",
         caller.user
     );
     FsError::new(ErrorKind::AccessControl, message)

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::{CallId, Caller, Failure, FsError, Mutation, Reply, Settings};
+use metafs_ports::Client;
 use prost::Message;
 
 use crate::context::ConnectionContext;
@@ -19,6 +20,7 @@ pub(crate) type CallResult = Result<Vec<u8>, RpcError>;
 pub(crate) struct Call<'a> {
     pub(crate) server: &'a RpcServer,
     pub(crate) context: &'a ConnectionContext,
+    pub(crate) client: &'a Client,
     pub(crate) header: &'a RpcRequestHeaderProto,
     /// The settings when the call started.
     pub(crate) settings: Result<Arc<Settings>, FsError>,

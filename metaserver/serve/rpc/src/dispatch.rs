@@ -7,6 +7,7 @@ use metafs_auth::audit;
 use metafs_load::usage::Operation;
 use metafs_load::{Share, cost};
 use metafs_namespace::{Caller, ErrorKind};
+use metafs_ports::Client;
 use tokio::time::Instant;
 
 use crate::call::{AuditDetails, Call, CallResult, Method};
@@ -39,6 +40,7 @@ pub(crate) struct Response {
 pub(crate) struct Origin {
     pub(crate) server: Arc<RpcServer>,
     pub(crate) context: Arc<ConnectionContext>,
+    pub(crate) client: Client,
     pub(crate) share: Share,
     pub(crate) is_wrapped: bool,
 }
@@ -47,8 +49,8 @@ pub(crate) struct Origin {
 pub(crate) async fn answer(request: Request, origin: &Arc<Origin>) -> Response {
     let (share, origin) = (&origin.share, Arc::clone(origin));
     let call = Box::pin(async move {
-        let Origin { server, context, share, is_wrapped } = &*origin;
-        let (method, result) = run(server, context, share, &request, *is_wrapped).await;
+        let Origin { server, context, client, share, is_wrapped } = &*origin;
+        let (method, result) = run(server, context, client, share, &request, *is_wrapped).await;
         (request, method, result)
     });
     let ((request, method, result), total) = share.run_beside_others(call).await;
@@ -60,6 +62,7 @@ pub(crate) async fn answer(request: Request, origin: &Arc<Origin>) -> Response {
 async fn run(
     server: &RpcServer,
     context: &ConnectionContext,
+    client: &Client,
     share: &Share,
     &Request { ref header, ref frame, received, .. }: &Request,
     is_wrapped: bool,
@@ -70,7 +73,7 @@ async fn run(
     if let Ok(settings) = &settings {
         share.set_weight(settings.weight_of(&context.identity.user));
     }
-    let mut call = Call { server, context, header, settings, method, audit };
+    let mut call = Call { server, context, client, header, settings, method, audit };
     let result = loop {
         let result = handle(&mut call, frame).await;
         let Some(client) = &context.go_client else { break result };

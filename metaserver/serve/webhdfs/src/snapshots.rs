@@ -50,7 +50,8 @@ pub(crate) async fn delete(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
 
 pub(crate) async fn directories(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let found =
-        snapshots::directories(call.backend(), Freshness::Linearizable, &call.caller).await?;
+        snapshots::directories(call.backend(), call.client, Freshness::Linearizable, &call.caller)
+            .await?;
     Ok(Outcome {
         src: Some("null".into()),
         ..Outcome::json(json::snapshots::directories(found.as_deref()))
@@ -58,7 +59,13 @@ pub(crate) async fn directories(call: &Call<'_>) -> Result<Outcome, WebHdfsError
 }
 
 pub(crate) async fn list(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
-    let found = snapshots::list(call.backend(), Freshness::Linearizable, &call.caller, &call.path);
+    let found = snapshots::list(
+        call.backend(),
+        call.client,
+        Freshness::Linearizable,
+        &call.caller,
+        &call.path,
+    );
     Ok(Outcome::json(json::snapshots::list(&found.await?)))
 }
 
@@ -79,6 +86,7 @@ pub(crate) async fn diff_listing(call: &Call<'_>) -> Result<Outcome, WebHdfsErro
 fn requested_diff<'c>(call: &'c Call<'_>) -> Diff<'c> {
     Diff {
         backend: call.backend(),
+        client: call.client,
         freshness: Freshness::Linearizable,
         caller: &call.caller,
         path: &call.path,

@@ -1,5 +1,7 @@
 //! The differences between two versions of a tree, and their order in HDFS's report.
 
+use super::FileRef;
+
 /// One entry of a diff. Paths are relative to the directory that was compared.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
@@ -8,10 +10,19 @@ pub struct Change {
     pub path: String,
     /// The new path of a rename.
     pub target: Option<String>,
+    /// Where the later version has a created or modified inode, unless that is `path`.
+    pub later_path: Option<String>,
     pub inode: u64,
     pub is_directory: bool,
     /// The inode that is reported as modified for this change: the directory of an entry.
     pub directory: u64,
+}
+
+impl Change {
+    /// The bytes of its paths.
+    pub fn path_bytes(&self) -> usize {
+        self.path.len() + self.target.iter().chain(&self.later_path).map(String::len).sum::<usize>()
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +50,11 @@ impl ChangeKind {
 pub struct DiffPage {
     /// The path of the snapshottable directory.
     pub root: String,
+    /// The compared directory in the two versions of the request.
+    pub versions: [FileRef; 2],
+    /// Its paths there. `None`: the version lacks it, or has it at a place that the caller has not
+    /// named, and cannot find by listing directories.
+    pub paths: [Option<String>; 2],
     /// Whether the first version of the request is the earlier one.
     pub is_from_earlier: bool,
     /// From the earlier version to the later one.

@@ -23,6 +23,10 @@ use crate::snapshots::{
 use crate::view::View;
 use crate::{keys, path};
 
+/// A step through the snapshottable directories ends after so many, or so many bytes of paths.
+const STEP_ROOTS: usize = 250;
+const STEP_BYTES: usize = 8 << 10;
+
 /// What clients see as the directory `.snapshot`.
 fn dot_snapshot(root: &Inode) -> Arc<Inode> {
     let mut inode = Inode::root(&Settings::default(), 0);
@@ -183,35 +187,46 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// If rows cannot be read.
     pub fn snapshottable(&self, caller: &Caller) -> Result<Vec<Snapshottable>, RowsError> {
-        self.first_snapshottable(caller, usize::MAX)
+        let (mut all, mut next) = (Vec::new(), Some(0));
+        while let Some(start) = next {
+            let found;
+            (found, next) = self.snapshottable_from(caller, start)?;
+            all.extend(found);
+        }
+        all.sort_by(|a, b| path::split(&a.path).cmp(&path::split(&b.path)));
+        Ok(all)
     }
 
-    /// Like [`Self::snapshottable`], but it looks only at the `limit` oldest directories.
+    /// A short step of [`Self::snapshottable`], by inode id from `start` on. Also returns the start
+    /// of the next step, if there is one.
     ///
     /// # Errors
     /// If rows cannot be read.
-    pub fn first_snapshottable(
+    pub fn snapshottable_from(
         &self,
         caller: &Caller,
-        limit: usize,
-    ) -> Result<Vec<Snapshottable>, RowsError> {
-        let (prefix, mut ids, mut found) = (Section::Roots.prefix(), Vec::new(), Vec::new());
-        self.scan_while(&prefix, &prefix, |key, _| {
+        start: u64,
+    ) -> Result<(Vec<Snapshottable>, Option<u64>), RowsError> {
+        let (mut ids, mut found, mut bytes) = (Vec::new(), Vec::new(), 0);
+        self.scan_while(&Section::Roots.prefix(), &Section::Roots.key(start), |key, _| {
             ids.extend(keys::trailing_id(key));
-            Ok(ids.len() < limit)
+            Ok(ids.len() <= STEP_ROOTS)
         })?;
-        for id in ids {
+        for (count, id) in ids.into_iter().enumerate() {
+            if count == STEP_ROOTS || bytes > STEP_BYTES {
+                return Ok((found, Some(id)));
+            }
             if let Some(root) = self.rows.inode(id)?
                 && (caller.superuser || root.owner == caller.user)
                 && let Some(path) = self.path_of(id)?
             {
                 let (status, fields) = (FileStatus::of(&root, &root.name), root.snapshots.get());
                 let (snapshots, kept) = (fields.snapshots, fields.held.all.usage());
+                bytes += path.len();
                 found.push(Snapshottable { path, status, snapshots, kept });
             }
         }
-        found.sort_by(|a, b| path::split(&a.path).cmp(&path::split(&b.path)));
-        Ok(found)
+        Ok((found, None))
     }
 
     /// Returns the counts of the whole namespace, in O(1).

@@ -1,8 +1,10 @@
 //! Directory snapshots: what both protocols do besides passing a call to the namespace.
 //!
 //! - [`diff`]: compares two versions of a tree in steps.
+//! - `room`: the memory of diffs and lists.
 
 pub mod diff;
+mod room;
 
 use jiff::Timestamp;
 use metafs_namespace::features::SNAPSHOTS;
@@ -11,13 +13,18 @@ use metafs_namespace::snapshots::{
     DOT_SNAPSHOT, ListedSnapshot, MAX_SNAPSHOTS, SnapshotOp, Snapshottable,
 };
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation, Reply, path};
+use metafs_ports::Client;
 
+use self::room::Room;
 use crate::backend::{Backend, CommittedView, Freshness};
 use crate::safe_mode;
 use crate::superuser::require_superuser;
 
 /// Snapshots that one query lists. Commands are applied between the queries.
 const STEP: usize = 250;
+
+/// Limit of the paths in a list, which is one response.
+const MAX_LIST_BYTES: usize = 32 << 20;
 
 /// Returns the path of a snapshot, or `root` for the empty name, which means the present.
 pub fn path_of(root: &str, name: &str) -> String {
@@ -138,20 +145,46 @@ impl Listed {
     }
 }
 
+/// Counts further entries of a list.
+async fn grow(room: &mut Room, entries: usize, path_bytes: usize) -> Result<(), FsError> {
+    if room.path_bytes + path_bytes > MAX_LIST_BYTES {
+        let message = format!(
+            "The list is too large for one response, which has at most {} MiB of paths. The web UI \
+             shows it in pages",
+            MAX_LIST_BYTES >> 20
+        );
+        return Err(FsError::new(ErrorKind::Io, message));
+    }
+    // With its status, an entry is twice as large as that of a diff.
+    room.add(2 * entries, path_bytes).await
+}
+
 /// Lists the snapshottable directories that the caller owns, or all for a superuser.
 ///
 /// `None`: no user has any. Clients of HDFS get null then, and otherwise a list that may be empty.
 ///
 /// # Errors
-/// Standby or Retriable.
+/// Io if the list is too large; Standby or Retriable.
 pub async fn directories(
     backend: &dyn Backend,
+    client: &Client,
     freshness: Freshness,
     caller: &Caller,
 ) -> Result<Option<Vec<Listed>>, FsError> {
-    let find =
-        |view: &CommittedView<'_>| Ok((view.snapshottable(caller)?, view.snapshot_counts()?));
-    let (found, counts) = backend.query(freshness, find).await?;
+    let (mut room, mut found, mut start) = (Room::take(client).await, Vec::new(), 0);
+    let counts = loop {
+        let find = |view: &CommittedView<'_>| {
+            Ok((view.snapshottable_from(caller, start)?, view.snapshot_counts()?))
+        };
+        let ((more, next), counts) = backend.query(freshness, find).await?;
+        let bytes = more.iter().map(|root| root.path.len()).sum();
+        grow(&mut room, more.len(), bytes).await?;
+        found.extend(more);
+        let Some(next) = next else { break counts };
+        start = next;
+        tokio::task::yield_now().await;
+    };
+    found.sort_by(|a: &Snapshottable, b| path::split(&a.path).cmp(&path::split(&b.path)));
     let listed = found.into_iter().map(|Snapshottable { path, status, snapshots, .. }| {
         let (parent, name) = path::split(&path).unwrap_or_default();
         Listed::new(parent, name, status, snapshots)
@@ -162,19 +195,22 @@ pub async fn directories(
 /// Lists the snapshots of `root` by name.
 ///
 /// # Errors
-/// FileNotFound; AccessControl; Snapshot if it is not snapshottable; Standby or Retriable.
+/// FileNotFound; AccessControl; Snapshot if it is not snapshottable; as [`directories`].
 pub async fn list(
     backend: &dyn Backend,
+    client: &Client,
     freshness: Freshness,
     caller: &Caller,
     root: &str,
 ) -> Result<Vec<Listed>, FsError> {
-    let mut all: Vec<Listed> = Vec::new();
+    let (mut room, mut all) = (Room::take(client).await, Vec::<Listed>::new());
     loop {
         let after = all.last().map_or("", |last| &last.status.name);
         let page = backend.query(freshness, |view| view.snapshots(caller, root, after, STEP));
         let page = page.await?;
         let is_last = page.len() < STEP;
+        let bytes = page.iter().map(|one| root.len() + one.snapshot.name.len()).sum();
+        grow(&mut room, page.len(), bytes).await?;
         all.extend(page.into_iter().map(|ListedSnapshot { snapshot, status, .. }| {
             Listed::new(root, &snapshot.name, status, snapshot.id)
         }));

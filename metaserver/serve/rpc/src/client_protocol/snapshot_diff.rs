@@ -29,7 +29,8 @@ pub(super) async fn report(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let (from, to) = (&from_snapshot, &to_snapshot);
     let path = &diff_path(call, &snapshot_root, from, to)?;
     let (freshness, caller) = (Freshness::AtLeast(call.header.state_id), &*call.caller()?);
-    let diff = Diff { backend: call.backend(), freshness, caller, path, from, to };
+    let diff =
+        Diff { backend: call.backend(), client: call.client, freshness, caller, path, from, to };
     let Report { root, changes } = Box::pin(diff.report()).await?;
     let entry = |Change { kind, path, target, .. }| SnapshotDiffReportEntryProto {
         fullpath: path.into_bytes(),
@@ -58,7 +59,8 @@ pub(super) async fn listing(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let start = cursor.unwrap_or_default().start_path;
     let start = String::from_utf8_lossy(&start);
     let (freshness, caller) = (Freshness::AtLeast(call.header.state_id), &*call.caller()?);
-    let diff = Diff { backend: call.backend(), freshness, caller, path, from, to };
+    let diff =
+        Diff { backend: call.backend(), client: call.client, freshness, caller, path, from, to };
     let page = Box::pin(diff.listing(&start, call.server.limits.list_page)).await?;
     let diff_report = SnapshotDiffReportListingProto {
         modified_entries: page.modified.into_iter().map(listing_entry).collect(),

@@ -73,7 +73,9 @@ pub(super) async fn delete(call: &mut Call<'_>, request: &[u8]) -> CallResult {
 /// Lists the snapshottable directories. The response is empty if no user has any.
 pub(super) async fn directories(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let freshness = Freshness::AtLeast(call.header.state_id);
-    let found = snapshots::directories(call.backend(), freshness, &*call.caller()?).await?;
+    let found =
+        Box::pin(snapshots::directories(call.backend(), call.client, freshness, &*call.caller()?))
+            .await?;
     let entry = |Listed { parent, status, number }| SnapshottableDirectoryStatusProto {
         dir_status: convert::status(status),
         snapshot_quota: MAX_SNAPSHOTS,
@@ -90,7 +92,9 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let root = path::normalize(decode::<GetSnapshotListingRequestProto>(request)?.snapshot_root)?;
     call.set_audit_path(&root);
     let freshness = Freshness::AtLeast(call.header.state_id);
-    let found = snapshots::list(call.backend(), freshness, &*call.caller()?, &root).await?;
+    let found =
+        Box::pin(snapshots::list(call.backend(), call.client, freshness, &*call.caller()?, &root))
+            .await?;
     let entry = |Listed { parent, status, number }| SnapshotStatusProto {
         dir_status: convert::status(status),
         snapshot_id: number,

@@ -339,6 +339,7 @@ where
             Arc::new(Origin {
                 server: Arc::clone(self.server),
                 context: Arc::clone(self.context),
+                client: self.client.clone(),
                 share: self.client.load().share(lane, user),
                 is_wrapped: self.transport.stream.wrapping.is_some(),
             })

@@ -270,7 +270,7 @@ fn the_pages_of_a_diff_have_each_entry_once() {
 }
 
 #[test]
-fn a_diff_needs_the_permission_to_list_all_directories_of_both_versions() {
+fn a_diff_needs_the_permission_to_list_the_changed_directories_of_both_versions() {
     let server = start_with_root(limits());
     mkdirs(&server, "/d/x", 0o755);
     take(&server, "/d", "before");
@@ -290,6 +290,23 @@ fn a_diff_needs_the_permission_to_list_all_directories_of_both_versions() {
     }
     assert_eq!(diff_page(&mut joe, Vec::new()).exception().0, "AccessControlException");
     assert_eq!(lines(diff(&mut joe, "/d", "before", "b")), ["M", "R x y"]);
+}
+
+#[test]
+fn the_list_of_snapshottable_directories_is_collected_in_steps_and_sorted() {
+    let server = start_with_root(limits());
+    let names = Vec::from_iter((0..90).map(|number| format!("{number:0250}")));
+    for path in names.iter().rev().map(|name| format!("/many/{name}")) {
+        mkdirs(&server, &path, 0o755);
+        mutate(&server, Mutation::Snapshot(SnapshotOp::Allow { path }));
+    }
+    let (mut client, queries) = (Client::new(&server, "hdfs"), server.backend.queries());
+    let response: GetSnapshottableDirListingResponseProto =
+        client.call("getSnapshottableDirListing", &()).message();
+    let all = response.snapshottable_dir_list.unwrap().snapshottable_dir_listing;
+    let listed = all.into_iter().skip(1).map(|one| one.dir_status.path);
+    assert!(listed.eq(names.into_iter().map(String::into_bytes)));
+    assert!(server.backend.queries() >= queries + 3);
 }
 
 #[test]

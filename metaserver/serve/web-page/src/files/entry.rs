@@ -10,7 +10,7 @@ use super::reader::Scope;
 use crate::error::missing;
 
 /// Entries that are read to check the permissions below the path of a request.
-pub(crate) const OWN_CHECK: usize = 50_000;
+const OWN_CHECK: usize = 50_000;
 /// The same for each entry of a listing.
 const CHILD_CHECK: usize = 5000;
 

@@ -1,19 +1,19 @@
 //! Returns one page of the changes between two versions of a directory.
 
-use metafs_namespace::snapshots::{
-    Change, ChangeKind, DOT_SNAPSHOT, DiffPage, FileRef, SnapshotRef, report,
-};
-use metafs_namespace::{ErrorKind, Failure, FsError, ListCheck, path};
+use std::time::{Duration, Instant};
+
+use metafs_namespace::snapshots::{Change, ChangeKind, DiffPage, report};
+use metafs_namespace::{Failure, path};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::error::{invalid, missing};
-use crate::files::entry::OWN_CHECK;
-use crate::files::listing::STEP;
+use crate::error::invalid;
 use crate::files::reader::Scope;
 
-/// A page ends once it has this many changes.
+/// A page ends once it has this many changes or bytes of paths, or after this time.
 const PAGE: usize = 100;
+const PAGE_BYTES: usize = 256 << 10;
+const PAGE_TIME: Duration = Duration::from_millis(100);
 /// Rows that are compared together.
 const BATCH: usize = 100;
 
@@ -27,56 +27,33 @@ pub(crate) struct Query {
     pub cursor: String,
 }
 
-/// A snapshot, or the live tree.
-#[derive(Clone, Copy)]
-struct Version(Option<SnapshotRef>);
-
-impl Version {
-    fn named(at: Scope<'_, '_>, root: &str, name: &str) -> Result<Self, Failure> {
-        if name.is_empty() {
-            return Ok(Self(None));
-        }
-        let path = path::join(&path::join(root, DOT_SNAPSHOT), name);
-        let top = at.view.find(at.caller, &path)?.ok_or_else(|| missing(&path))?;
-        Ok(Self(top.snapshot()))
-    }
-
-    fn path_of(self, at: Scope<'_, '_>, inode: u64) -> Result<Option<String>, Failure> {
-        Ok(at.view.path_of(FileRef { inode, snapshot: self.0 })?)
-    }
-
-    /// A diff names entries of any directory below `top`, so the caller must be able to list all.
-    fn check_listable(self, at: Scope<'_, '_>, top: u64) -> Result<(), Failure> {
-        let Some(path) = self.path_of(at, top)? else { return Ok(()) };
-        if at.view.check_listable(at.caller, &path, &mut ListCheck::default(), OWN_CHECK)? {
-            return Ok(());
-        }
-        let message = format!(
-            "Checking whether {} may list all of {} needs more than {OWN_CHECK} entries. Compare \
-             a subdirectory, or use hdfs snapshotDiff.",
-            at.caller.user, at.path
-        );
-        Err(FsError::new(ErrorKind::AccessControl, message).into())
-    }
+/// The path at which the visitor can open an entry, if the visitor may know the path of the top.
+fn link(top: Option<&str>, relative: &str) -> Option<String> {
+    let top = top.filter(|top| top.len() <= path::MAX_PATH_LENGTH)?;
+    Some(if relative.is_empty() { top.to_owned() } else { path::join(top, relative) })
 }
 
-/// Adds the paths at which the visitor can open both versions.
-fn describe(at: Scope<'_, '_>, [from, to]: [Version; 2], change: Change) -> Result<Value, Failure> {
-    let Change { kind, path, target, inode, is_directory, .. } = change;
+/// Adds the links to both versions.
+fn describe([from, to]: &[Option<String>; 2], is_from_earlier: bool, change: &Change) -> Value {
+    let Change { kind, path, target, later_path, is_directory, .. } = change;
+    let later = later_path.as_ref().unwrap_or(path);
+    let (old, new) = if is_from_earlier { (path, later) } else { (later, path) };
+    let before = link(from.as_deref(), old);
+    let after = link(to.as_deref(), target.as_ref().unwrap_or(new));
     let (kind, before, after) = match kind {
-        ChangeKind::Created => ("Created", None, to.path_of(at, inode)?),
-        ChangeKind::Deleted => ("Deleted", from.path_of(at, inode)?, None),
-        ChangeKind::Modified => ("Modified", from.path_of(at, inode)?, to.path_of(at, inode)?),
-        ChangeKind::Renamed => ("Renamed", from.path_of(at, inode)?, to.path_of(at, inode)?),
+        ChangeKind::Created => ("Created", None, after),
+        ChangeKind::Deleted => ("Deleted", before, None),
+        ChangeKind::Modified => ("Modified", before, after),
+        ChangeKind::Renamed => ("Renamed", before, after),
     };
-    Ok(json!({
+    json!({
         "kind": kind,
         "path": path,
         "target": target,
         "directory": is_directory,
         "before": before,
         "after": after,
-    }))
+    })
 }
 
 /// The work is bounded, so a page may be empty although another one follows.
@@ -87,19 +64,18 @@ pub(crate) fn page(at: Scope<'_, '_>, query: &Query) -> Result<Value, Failure> {
     }
     let Query { from, to, cursor } = query;
     let read = |cursor: &str| at.view.snapshot_diff(at.caller, at.path, from, to, cursor, BATCH);
-    let DiffPage { root, is_from_earlier, mut changes, mut next } = read(cursor)?;
-    let top = at.view.find(at.caller, at.path)?.ok_or_else(|| missing(at.path))?;
-    let versions = [Version::named(at, &root, from)?, Version::named(at, &root, to)?];
-    for version in versions {
-        version.check_listable(at, top.id)?;
-    }
-    for _ in 1..STEP / BATCH {
-        let Some(cursor) = next.take_if(|_| changes.len() < PAGE) else { break };
+    let started = Instant::now();
+    let DiffPage { paths, is_from_earlier, mut changes, mut next, .. } = read(cursor)?;
+    while changes.len() < PAGE
+        && changes.iter().map(Change::path_bytes).sum::<usize>() < PAGE_BYTES
+        && started.elapsed() < PAGE_TIME
+        && let Some(cursor) = next.take()
+    {
         let more = read(&cursor)?;
         changes.extend(more.changes);
         next = more.next;
     }
     let changes = report(changes, is_from_earlier).into_iter();
-    let changes: Result<Vec<_>, _> = changes.map(|one| describe(at, versions, one)).collect();
-    Ok(json!({"changes": changes?, "next": next}))
+    let changes = Vec::from_iter(changes.map(|one| describe(&paths, is_from_earlier, &one)));
+    Ok(json!({"changes": changes, "next": next}))
 }

@@ -41,6 +41,8 @@ impl Page {
         let (mut rows, mut cost) = (Vec::new(), 0);
         for (item, is_last) in items.iter().zip((1..).map(|number| number == items.len())) {
             rows.push(describe(item, &mut cost)?);
+            // A long path has many inodes.
+            cost += key(item).len() / 16;
             if !is_last && (rows.len() == PAGE || cost >= STEP) {
                 return Ok(Self { rows, total, next: Some(key(item).clone()) });
             }
@@ -62,15 +64,20 @@ fn covering(at: Scope<'_, '_>) -> Result<Option<String>, Failure> {
 
 /// Lists the snapshottable directories below the path: the caller's, or all for a superuser.
 fn roots(at: Scope<'_, '_>, query: &Query) -> Result<Page, Failure> {
-    let mut all = at.view.snapshottable(at.caller)?;
-    all.retain(|root| path::starts_with(&root.path, at.path));
-    all.sort_by(|a, b| a.path.cmp(&b.path));
+    let (mut first, mut total, mut next) = (Vec::<Snapshottable>::new(), 0, Some(0));
+    while let Some(start) = next {
+        let (mut found, more) = at.view.snapshottable_from(at.caller, start)?;
+        found.retain(|root| path::starts_with(&root.path, at.path));
+        (total, next) = (total + found.len(), more);
+        first.extend(found.into_iter().filter(|root| root.path > query.after));
+        first.sort_by(|a, b| a.path.cmp(&b.path));
+        first.truncate(PAGE + 1);
+    }
     let describe = |Snapshottable { path, status, snapshots, .. }: &Snapshottable, cost: &mut _| {
         let usage = Usage::of_listed(Scope { path, ..at }, cost)?;
         Ok(json!({"path": path, "owner": status.owner, "snapshots": snapshots, "usage": usage}))
     };
-    let start = all.partition_point(|root| root.path <= query.after);
-    Page::of(&all[start..], all.len(), |root| &root.path, describe)
+    Page::of(&first, total, |root| &root.path, describe)
 }
 
 /// Lists the snapshots of the path, by name.

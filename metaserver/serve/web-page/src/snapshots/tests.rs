@@ -61,7 +61,7 @@ fn the_pages_of_a_diff_are_bounded_and_have_each_change_once() {
 }
 
 #[test]
-fn a_diff_needs_the_right_to_list_each_directory_of_both_versions() {
+fn a_diff_needs_the_right_to_list_each_changed_directory_of_both_versions() {
     let tree = Tree::new();
     tree.fill("/d/a/secret", 1);
     tree.fill("/d/public", 1);
@@ -80,6 +80,31 @@ fn a_diff_needs_the_right_to_list_each_directory_of_both_versions() {
             assert_eq!(tree.diff(path, from, to, ""), Err(ErrorKind::AccessControl));
         }
         assert_eq!(tree.diff("/d/public", from, to, "").unwrap()["changes"], json!([]));
+    }
+}
+
+#[test]
+fn the_links_of_a_diff_follow_moves_but_not_through_a_directory_that_hides_its_names() {
+    for (mode, before) in [(0o755, json!("/d/.snapshot/s/way/secret/a/F000")), (0o711, json!(null))]
+    {
+        let tree = Tree::new();
+        tree.fill("/d/way/secret/a", 1);
+        tree.set_mode("/d/way", mode);
+        tree.allow("/d");
+        tree.snapshot("/d", "s");
+        for (src, dst) in [("/d/way/secret", "/d/top"), ("/d/top/a", "/d/top/b")] {
+            let mode = metafs_namespace::command::RenameMode::NoReplace;
+            tree.change(Mutation::Rename { src: src.into(), dst: dst.into(), mode });
+        }
+        tree.set_mode("/d/top/b/F000", 0o444);
+        for (from, to, [old, new]) in
+            [("s", "", ["before", "after"]), ("", "s", ["after", "before"])]
+        {
+            let page = tree.diff("/d/top", from, to, "").unwrap();
+            let file = &page["changes"][2];
+            assert_eq!((&file[old], &file[new]), (&before, &json!("/d/top/b/F000")));
+            assert_eq!(page.to_string().contains("secret"), mode == 0o755);
+        }
     }
 }
 

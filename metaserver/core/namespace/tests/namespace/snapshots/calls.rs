@@ -239,6 +239,39 @@ fn a_diff_has_the_order_of_hdfs_in_both_directions_and_below_the_root() {
 }
 
 #[test]
+fn neither_a_diff_nor_its_cursors_and_errors_have_a_hidden_name() {
+    let mut fs = with_root();
+    for path in ["/r/open/moved", "/r/closed/secret"] {
+        fs.must(mkdirs(path));
+    }
+    fs.must(chmod("/r/closed", 0o711));
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(set_xattr("/r/open/moved", "trusted.secret", 1));
+    fs.must(create_snapshot("/r", "t"));
+    fs.must(mkdirs("/r/closed/secret/secret"));
+    fs.must(rename("/r/open/moved", "/r/closed/secret2", RenameMode::NoReplace));
+    let ann = fs.settings.caller("ann");
+    let is_allowed = |path, to, mut cursor: String| loop {
+        let page = fs.view().snapshot_diff(&ann, path, "s", to, &cursor, 1);
+        let text = format!("{page:?}");
+        assert!(!text.contains("secret") && !text.contains("736563726574"), "{text}");
+        match page.map(|page| page.next) {
+            Ok(Some(next)) => cursor = next,
+            Ok(None) => break true,
+            Err(_) => {
+                assert!(text.contains("Permission denied"), "{text}");
+                break false;
+            }
+        }
+    };
+    assert!(is_allowed("/r", "t", String::new()) && is_allowed("/r/open", "", String::new()));
+    assert!(!is_allowed("/r", "", String::new()));
+    // A cursor after all rows of a hidden directory gets the same answer as one before them.
+    let hidden = fs.status("/r/closed/secret").unwrap().inode;
+    assert!(["01", "0a"].iter().all(|at| !is_allowed("/r", "", format!("{hidden:016x}{at}00"))));
+}
+
+#[test]
 fn a_diff_in_pages_is_complete_while_a_snapshot_between_its_ends_is_merged() {
     let mut fs = with_root();
     fs.must(create_snapshot("/r", "first"));

@@ -4,6 +4,8 @@ use std::cell::Cell;
 use std::ops::{Bound, ControlFlow};
 
 use bytes::Bytes;
+use metafs_namespace::command::RenameMode;
+use metafs_namespace::snapshots::{Change, DiffPage};
 use metafs_namespace::{MemoryRows, Rows, RowsError, View};
 
 use super::*;
@@ -80,6 +82,71 @@ fn a_diff_needs_few_seeks_and_is_the_same_if_they_give_up() {
     for limit in [0, 1, 5] {
         assert_eq!(diff(limit).0, changes);
     }
+}
+
+/// The steps of a diff from the snapshot `a`, each with the seeks and the rows that it has scanned.
+fn steps(fs: &Fs, user: &str, to: &str) -> Vec<(Vec<Change>, usize, usize)> {
+    let (rows, caller) = (Counted::new(fs, usize::MAX), fs.settings.caller(user));
+    let (view, mut all, mut cursor) = (View::new(&rows).unwrap(), vec![], Some(String::new()));
+    while let Some(start) = cursor {
+        let DiffPage { changes, next, .. } =
+            view.snapshot_diff(&caller, "/r", "a", to, &start, 200).unwrap();
+        all.push((changes, rows.seeks.take(), rows.scanned.take()));
+        cursor = next;
+    }
+    all
+}
+
+#[test]
+fn a_diff_costs_an_ordinary_user_what_it_costs_a_superuser() {
+    let mut fs = with_root();
+    apply_to(&mut fs, (0..300).map(|number| format!("/r/{number}/d")), mkdirs);
+    fs.must(chmod("/r/7", 0o700));
+    fs.must(create_snapshot("/r", "a"));
+    fs.must(chmod("/r/8/d", 0o555));
+    let own = steps(&fs, "ann", "");
+    assert_eq!((own[0].0.len(), &own), (1, &steps(&fs, "hdfs", "")));
+}
+
+#[test]
+fn a_diff_below_renamed_trees_is_complete_and_each_step_has_few_bytes() {
+    let mut fs = with_root();
+    let leaves = || (0..20).map(|number| format!("/r/0/{number}"));
+    apply_to(&mut fs, leaves(), mkdirs);
+    let levels = format!("/{}", "n".repeat(60)).repeat(120);
+    let moves = (0..9).map(|tree| (format!("/r/{tree}"), format!("/r/{}{levels}", tree + 1)));
+    for (tree, below) in moves.clone() {
+        fs.must(mkdirs(&below));
+        fs.must(rename(&tree, &format!("{below}/t"), RenameMode::NoReplace));
+    }
+    fs.must(create_snapshot("/r", "a"));
+    for (tree, below) in moves.rev() {
+        fs.must(rename(&format!("{below}/t"), &tree, RenameMode::NoReplace));
+    }
+    apply_to(&mut fs, leaves(), |path| chmod(path, 0o555));
+    let steps = steps(&fs, "ann", "");
+    let bytes = |changes: &[Change]| changes.iter().map(Change::path_bytes).sum::<usize>();
+    assert!(steps.len() < 20 && steps.iter().all(|step| bytes(&step.0) < 700_000));
+    // The top, each move with its directory, and the leaves at a depth of 1,091.
+    assert_eq!(steps.iter().map(|step| step.0.len()).sum::<usize>(), 1 + 2 * 9 + 20);
+}
+
+#[test]
+fn a_step_of_a_diff_does_not_seek_for_each_of_many_snapshots() {
+    let (mut fs, count) = (with_root(), 1500);
+    let name = |number: usize| format!("{number:0200}");
+    fs.must(put("/r/f", "old"));
+    fs.must(create_snapshot("/r", "before"));
+    apply_to(&mut fs, (0..count).map(|number| format!("/r/-{}", name(number))), mkdirs);
+    fs.must(create_snapshot("/r", "a"));
+    let (caller, names) = (fs.hdfs(), (0..count).map(name));
+    let both = names.flat_map(|it| [mkdirs(&format!("/r/{it}")), create_snapshot("/r", &it)]);
+    fs.apply_all(both.map(|mutation| Op::Client(caller.clone(), mutation)));
+    fs.must(set_xattr("/r/f", "user.a", 1));
+    let steps = steps(&fs, "hdfs", "");
+    assert!(steps.iter().all(|step| step.1 < 1100));
+    let paths = steps.into_iter().flat_map(|step| step.0).map(|change| change.path);
+    assert!(paths.eq([String::new()].into_iter().chain((0..count).map(name)).chain(["f".into()])));
 }
 
 #[test]

@@ -1,0 +1,161 @@
+//! Compares two versions of a tree, with the results of HDFS's `SnapshotDiffInfo`.
+//!
+//! It reads only the rows that were saved between the two, and checks permissions only on the way
+//! to those. So its time does not depend on the size of the tree. The rows are visited in an order
+//! that the deletion of a snapshot does not affect.
+
+mod changed;
+mod compare;
+mod cursor;
+mod side;
+
+use self::changed::{Between, Found};
+use self::compare::Comparison;
+use self::cursor::Cursor;
+use self::side::{Side, below};
+use crate::caller::Caller;
+use crate::error::{ErrorKind, Failure, FsError};
+use crate::path;
+use crate::path::resolve::Committed;
+use crate::permission::access::Access;
+use crate::rows::Rows;
+use crate::snapshots::read_ahead::ReadAhead;
+use crate::snapshots::versions::{Version, find_snapshot};
+use crate::snapshots::{DOT_SNAPSHOT, DiffPage, FileRef, SnapshotRef};
+use crate::view::View;
+
+/// Work is counted in bytes of paths and values. Reading a row counts as so many.
+const READ_BYTES: usize = 128;
+/// The work that a step may do for each row of its budget.
+const ROW_WORK: usize = 16 * READ_BYTES;
+
+/// The directory that a request names.
+struct Compared<'a> {
+    caller: &'a Caller,
+    path: &'a str,
+    id: u64,
+    root: u64,
+    root_path: String,
+}
+
+impl<R: Rows + ?Sized> View<'_, R> {
+    /// Compares two snapshots at and below `path`. An empty name stands for the live tree.
+    ///
+    /// It looks at up to `budget` rows after `cursor`, which is empty at first, and at fewer if
+    /// they are large or deep. In both versions, the caller must be allowed to list each directory
+    /// from `path` down to such a row.
+    ///
+    /// # Errors
+    /// FileNotFound; PathIsNotDirectory; AccessControl; Snapshot; IllegalArgument for the cursor.
+    pub fn snapshot_diff(
+        &self,
+        caller: &Caller,
+        path: &str,
+        from: &str,
+        to: &str,
+        cursor: &str,
+        budget: usize,
+    ) -> Result<DiffPage, Failure> {
+        let caller = self.effective_caller(caller)?;
+        let top = self.compared(&caller, path)?;
+        let snapshots = [self.version_named(&top, from)?, self.version_named(&top, to)?];
+        let Some(cursor) = Cursor::parse(cursor) else {
+            let message = "The start of a diff must be one that an earlier page has returned";
+            return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
+        };
+        let rows = &ReadAhead::new(self.rows);
+        let (one, from_path) = self.side(&top, Version { rows, snapshot: snapshots[0] }, from)?;
+        let (other, to_path) = self.side(&top, Version { rows, snapshot: snapshots[1] }, to)?;
+        let [from, to] = snapshots.map(|snapshot| snapshot.map_or(u32::MAX, |at| at.id));
+        let sides = if from < to { [one, other] } else { [other, one] };
+        let between = Between { rows: self.rows, root: top.root, ids: from.min(to)..from.max(to) };
+        let (mut comparison, budget) = (Comparison::resume(sides, cursor)?, budget.max(1));
+        let Found { positions, mut has_more } =
+            between.rows_after(&comparison.cursor.position, budget)?;
+        let mut limit = None;
+        for position in positions {
+            if limit.is_some_and(|limit| comparison.work() > limit) {
+                has_more = true;
+                break;
+            }
+            comparison.visit(position, &between)?;
+            // Otherwise the way to a deep directory would leave nothing for its entries.
+            limit.get_or_insert(comparison.work().saturating_add(budget.saturating_mul(ROW_WORK)));
+        }
+        Ok(DiffPage {
+            versions: snapshots.map(|snapshot| FileRef { inode: top.id, snapshot }),
+            paths: [from_path, to_path],
+            root: top.root_path,
+            is_from_earlier: from < to,
+            next: has_more.then(|| comparison.cursor.to_text()),
+            changes: comparison.changes,
+        })
+    }
+
+    fn compared<'c>(&self, caller: &'c Caller, path: &'c str) -> Result<Compared<'c>, Failure> {
+        self.at(caller, path, |resolved| {
+            self.check_target(caller, resolved, Access::READ)?;
+            let id = resolved.directory()?.id;
+            let found = resolved.inodes.iter().position(|inode| inode.is_snapshottable());
+            let Some(at) = found.filter(|_| id != 0) else {
+                let message =
+                    format!("The path {path} is neither snapshottable nor under a snapshot root!");
+                return Err(FsError::new(ErrorKind::Snapshot, message).into());
+            };
+            let (root, root_path) = (resolved.inodes[at].id, resolved.path_of(at));
+            Ok(Compared { caller, path, id, root, root_path })
+        })
+    }
+
+    fn version_named(
+        &self,
+        top: &Compared<'_>,
+        name: &str,
+    ) -> Result<Option<SnapshotRef>, Failure> {
+        match find_snapshot(&mut Committed(self.rows), top.root, name)? {
+            Some(snapshot) => Ok(Some(SnapshotRef { root: top.root, id: snapshot.id })),
+            None if name.is_empty() => Ok(None),
+            None => {
+                let root = if path::is_reserved(top.path) { top.path } else { &top.root_path };
+                let message =
+                    format!("Cannot find the snapshot of directory {root} with name {name}");
+                Err(FsError::new(ErrorKind::Snapshot, message).into())
+            }
+        }
+    }
+
+    /// Enters the compared directory in a version. Also returns one of [`DiffPage::paths`].
+    fn side<'c, A: Rows>(
+        &self,
+        top: &Compared<'c>,
+        rows: Version<'c, A>,
+        name: &str,
+    ) -> Result<(Side<'c, A>, Option<String>), Failure> {
+        let Compared { caller, path, id, root, ref root_path } = *top;
+        let start = match name {
+            "" => root_path.clone(),
+            name => path::join(&path::join(root_path, DOT_SNAPSHOT), name),
+        };
+        let mut way = Side::new(rows, caller, root, start.clone())?;
+        if !way.find(id)? {
+            return Ok((Side::empty(way.rows, caller), None));
+        }
+        let relative = way.path(id);
+        let real = below(&start, &relative);
+        let is_listed = way.parent(id).is_none_or(|parent| way.is_open(parent));
+        let is_known =
+            !path::is_reserved(path) && (is_listed || below(root_path, &relative) == path);
+        match self.at(caller, &real, |_| Ok(())) {
+            Err(Failure::Fs(error)) if !is_known => {
+                let user = &caller.user;
+                let message = format!("Permission denied: {user} may not reach {path} in {name}");
+                return Err(FsError::new(error.kind, message).into());
+            }
+            reached => reached?,
+        }
+        let known = is_known.then_some(real);
+        let mut side = Side::new(way.rows, caller, id, known.as_deref().unwrap_or(path).into())?;
+        side.check(id)?;
+        Ok((side, known))
+    }
+}

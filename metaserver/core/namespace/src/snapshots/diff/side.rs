@@ -1,0 +1,155 @@
+//! One version of the compared tree: where its inodes are, and whether the caller may see them.
+
+use std::collections::HashMap;
+use std::iter::successors;
+use std::sync::Arc;
+
+use smol_str::SmolStr;
+
+use super::READ_BYTES;
+use crate::caller::Caller;
+use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::inode::Inode;
+use crate::permission::access::Access;
+use crate::permission::{Checks, Subject, denied, is_allowed};
+use crate::rows::Rows;
+use crate::snapshots::versions::Version;
+use crate::{keys, path};
+
+/// Limits the time and the memory for one inode. Only renames make so deep a tree.
+const MAX_DEPTH: usize = 16 * path::MAX_PATH_DEPTH;
+
+struct Place {
+    parent: u64,
+    name: SmolStr,
+    /// The highest directory, from the top to this inode, that the caller may not list.
+    closed: Option<u64>,
+}
+
+pub(super) struct Side<'a, R: ?Sized> {
+    pub rows: Version<'a, R>,
+    caller: &'a Caller,
+    top: u64,
+    /// The path of the top in errors.
+    top_path: String,
+    /// The inodes that were looked for, with their places if they are in the tree.
+    places: HashMap<u64, Option<Place>>,
+    /// The inode that was looked for last.
+    last: Option<Arc<Inode>>,
+    /// See [`READ_BYTES`].
+    pub work: usize,
+}
+
+/// Appends a relative path, which may be empty.
+pub(super) fn below(top: &str, relative: &str) -> String {
+    if relative.is_empty() { top.to_owned() } else { path::join(top, relative) }
+}
+
+impl<'a, R: Rows + ?Sized> Side<'a, R> {
+    /// A version that lacks the compared directory.
+    pub fn empty(rows: Version<'a, R>, caller: &'a Caller) -> Self {
+        let (top_path, places) = Default::default();
+        Self { rows, caller, top: 0, top_path, places, last: None, work: 0 }
+    }
+
+    pub fn new(
+        rows: Version<'a, R>,
+        caller: &'a Caller,
+        top: u64,
+        top_path: String,
+    ) -> Result<Self, RowsError> {
+        let mut side = Self { top, top_path, ..Self::empty(rows, caller) };
+        let inode = side.inode(top)?;
+        side.places.insert(top, Some(side.place_of(&inode)));
+        Ok(side)
+    }
+
+    fn place_of(&self, inode: &Inode) -> Place {
+        let path = &mut || {
+            let relative = self.rows.path_below(self.top, inode.id)?;
+            Ok(below(&self.top_path, &relative.unwrap_or_default()))
+        };
+        let list = Checks::on_target(Access::READ_EXECUTE);
+        let is_closed =
+            inode.is_directory() && !is_allowed(self.caller, Subject::Inode { inode, path }, list);
+        let closed = is_closed.then_some(inode.id);
+        Place { parent: inode.parent, name: inode.name.clone(), closed }
+    }
+
+    fn place(&self, id: u64) -> Option<&Place> {
+        self.places.get(&id)?.as_ref()
+    }
+
+    fn read(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        let inode = self.rows.inode(id)?;
+        self.work += READ_BYTES + inode.as_ref().map_or(0, |inode| inode.size() / 4);
+        Ok(inode)
+    }
+
+    /// Whether an inode is in the tree. The following methods know only inodes that this has found.
+    pub fn find(&mut self, wanted: u64) -> Result<bool, Failure> {
+        let (mut id, mut chain) = (wanted, Vec::new());
+        while !self.places.contains_key(&id) {
+            if chain.len() == MAX_DEPTH {
+                let message = format!(
+                    "Cannot compare the snapshots: inode {wanted} has changed, and is more than \
+                     {MAX_DEPTH} levels deep"
+                );
+                return Err(FsError::new(ErrorKind::Snapshot, message).into());
+            }
+            // Rows of inodes that the version lacks may form a cycle.
+            self.places.insert(id, None);
+            let Some(inode) = self.read(id)? else { break };
+            chain.push((id, self.place_of(&inode)));
+            id = inode.parent;
+            if inode.id == wanted {
+                self.last = Some(inode);
+            }
+        }
+        for (id, place) in chain.into_iter().rev() {
+            let Some(above) = self.place(place.parent) else { break };
+            let closed = above.closed.or(place.closed);
+            let entry = self.rows.dentry(place.parent, place.name.as_bytes())?;
+            if entry.is_some_and(|entry| entry.child == id) {
+                self.places.insert(id, Some(Place { closed, ..place }));
+            }
+        }
+        Ok(self.place(wanted).is_some())
+    }
+
+    pub fn inode(&mut self, id: u64) -> Result<Arc<Inode>, RowsError> {
+        if self.last.as_ref().is_none_or(|last| last.id != id) {
+            self.last = self.read(id)?;
+        }
+        self.last.clone().ok_or_else(|| keys::corrupt(&keys::inode(id), "missing".into()))
+    }
+
+    /// `None` for the top.
+    pub fn parent(&self, id: u64) -> Option<u64> {
+        self.place(id).filter(|_| id != self.top).map(|place| place.parent)
+    }
+
+    /// The path relative to the top.
+    pub fn path(&mut self, id: u64) -> String {
+        let below_top = |id| self.place(id).filter(|_| id != self.top);
+        let places = successors(below_top(id), |place| below_top(place.parent));
+        let mut names = Vec::from_iter(places.map(|place| place.name.as_str()));
+        names.reverse();
+        let path = names.join("/");
+        self.work += path.len();
+        path
+    }
+
+    /// Whether the caller may list all directories from the top to an inode, including itself.
+    pub fn is_open(&self, id: u64) -> bool {
+        self.place(id).is_none_or(|place| place.closed.is_none())
+    }
+
+    /// Fails unless [`Self::is_open`]. The error names a directory that the caller can see.
+    pub fn check(&mut self, id: u64) -> Result<(), Failure> {
+        let Some(closed) = self.place(id).and_then(|place| place.closed) else { return Ok(()) };
+        let (inode, relative) = (self.inode(closed)?, self.path(closed));
+        let path = below(&self.top_path, &relative);
+        Err(denied(self.caller, &inode, Access::READ_EXECUTE, &path).into())
+    }
+}
