@@ -82,8 +82,8 @@ impl WebHdfsServer {
         }
         let params = Params::parse(head.uri.query().unwrap_or_default())?;
         let credentials = Credentials::find(route, params.get("delegation"), &head.headers);
-        let peer = origin.client.peer().ip();
-        let sender = match Sender::verify(backend, route, credentials, &params, peer).await {
+        let sender = match Sender::verify(backend, route, credentials, &params, origin.client).await
+        {
             Ok(sender) => sender,
             Err(error) => {
                 let result = metric_result(&error);

@@ -1,6 +1,5 @@
 //! Checks credentials, and finds out whose they are.
 
-use std::net::IpAddr;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -9,8 +8,10 @@ use http::HeaderValue;
 use metafs_auth::{AuthMethod, Identity, Token, tokens};
 use metafs_frontend::Backend;
 use metafs_frontend::security;
+use metafs_load::Lane;
 use metafs_namespace::principal::short_name;
 use metafs_namespace::{ErrorKind, FsError};
+use metafs_ports::Client;
 use subtle::ConstantTimeEq as _;
 
 use super::credentials::{Credentials, PASS_SCHEME};
@@ -67,22 +68,28 @@ impl<'a> Sender<'a> {
         route: Route,
         credentials: Credentials<'a>,
         params: &Params<'_>,
-        peer: IpAddr,
+        client: &Client,
     ) -> Result<Self, WebHdfsError> {
         let (policy, doas, mut reply) = (backend.security(), params.get("doas"), Vec::new());
         let identity = match (credentials, &policy.kerberos, &policy.service_accounts) {
             (Credentials::Delegation(text), ..) => token_owner(backend, route, text).await?,
             (Credentials::Account(text), _, Some(accounts)) => {
                 let user =
-                    accounts.user_of(text, peer).await.map_err(|error| match error.kind {
-                        ErrorKind::AccessControl => WebHdfsError::unauthenticated(error.message),
-                        _ => error.into(),
-                    })?;
+                    accounts.user_of(text, client.peer().ip()).await.map_err(
+                        |error| match error.kind {
+                            ErrorKind::AccessControl => {
+                                WebHdfsError::unauthenticated(error.message)
+                            }
+                            _ => error.into(),
+                        },
+                    )?;
                 identity_of(AuthMethod::ServiceAccount, &user, params)?
             }
             (Credentials::Negotiate(text), Some(kerberos), _) => {
                 let token = STANDARD.decode(text).map_err(|_| denied("SPNEGO needs Base64"))?;
-                let accepted = kerberos.acceptor.accept_http(token).await;
+                let mut check = Box::pin(kerberos.acceptor.accept_http(token));
+                let (accepted, _) =
+                    client.anonymous_share(Lane::Handshakes).run(check.as_mut()).await;
                 let accepted = accepted.map_err(|error| match error.kind {
                     metafs_gssapi::ErrorKind::Busy => WebHdfsError::busy(error.message),
                     metafs_gssapi::ErrorKind::LockedOut => {
