@@ -348,6 +348,33 @@ fn collecting_many_trash_directories_needs_shared_memory() {
 }
 
 #[test]
+fn collecting_a_diff_or_a_list_of_snapshots_needs_shared_memory() {
+    let settings = metafs_namespace::Settings { inline_limit: 1 << 20, ..settings() };
+    let capacity = Capacity { connections: 100, memory: 3 << 20 };
+    let server = crate::snapshots::with_root(start_with_capacity(settings, limits(), capacity));
+    for number in 0..150 {
+        crate::snapshots::take(&server, &number.to_string());
+        for name in ["a", "b"] {
+            server.put(&format!("/d/{name}{number}?op=MKDIRS")).expect(200);
+        }
+    }
+    // The responses themselves are too small to need it.
+    let statuses = || {
+        let get = |op| server.get(&format!("/d?op=GETSNAPSHOT{op}&oldsnapshotname=0")).status;
+        ["LIST", "DIFF"].map(get)
+    };
+    let slow = announce_large_file(&server);
+    wait_for(|| statuses() == [403; 2]);
+    server.get("/d?op=GETSNAPSHOTLIST").expect_error(
+        403,
+        "org.apache.hadoop.ipc.RetriableException",
+        "memory",
+    );
+    drop(slow);
+    wait_for(|| statuses() == [200; 2]);
+}
+
+#[test]
 fn unread_listings_use_no_more_than_the_shared_memory() {
     let capacity = Capacity { connections: 100, memory: 1 << 20 };
     let limits = Limits { memory_timeout: Duration::from_millis(200), ..limits() };
