@@ -174,7 +174,7 @@ pub async fn preferred_successor(server: &ServerState, node: &Replica) -> Option
 /// Whether this server has started recently, and a DataNode still owes it a full report.
 fn lacks_reports(server: &ServerState) -> bool {
     let (known, now) = (server.datanodes(), Instant::now());
-    known.awaits_reports(now) && known.datanodes(now).iter().any(|datanode| !datanode.is_reported)
+    known.awaits_reports(now) && known.counts(now).unreported > 0
 }
 
 /// Transfers the leadership to the first of `candidates` that is not damaged, and can take it.

@@ -28,6 +28,8 @@ pub struct DatanodeCounts {
     /// Disks of live DataNodes that are beyond a limit, so that their replicas are not recorded.
     pub ignored_disks: usize,
     pub in_service: usize,
+    /// Those that have sent no full report since their last registration.
+    pub unreported: usize,
     /// Those in service that are not stale.
     pub(crate) answering: usize,
     /// The transfers of the answering ones.
@@ -50,6 +52,7 @@ impl DatanodeCounts {
             with_storages: datanode.storages.values().next().is_some().into(),
             ignored_disks: if is_live { datanode.ignored_disks } else { 0 },
             in_service: datanode.is_in_service(now).into(),
+            unreported: (!datanode.is_reported).into(),
             answering: is_answering.into(),
             transfers: if is_answering { datanode.transfers as usize } else { 0 },
             awaited: (!is_stale && !datanode.is_known).into(),
@@ -67,6 +70,7 @@ impl DatanodeCounts {
             with_storages: next(|own| own.with_storages),
             ignored_disks: next(|own| own.ignored_disks),
             in_service: next(|own| own.in_service),
+            unreported: next(|own| own.unreported),
             answering: next(|own| own.answering),
             transfers: next(|own| own.transfers),
             awaited: next(|own| own.awaited),
