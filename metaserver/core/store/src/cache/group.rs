@@ -3,13 +3,12 @@
 //! The hash of a name selects a pack. A growing group splits one pack at a time (linear hashing),
 //! so a change costs the same in a directory of any size. An empty value marks an absent name.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use metafs_namespace::inode::Inode;
 use smallvec::SmallVec;
 
 use super::delta::{MAX_LENGTH, Space};
+use super::directory::Directory;
 use super::pack::Pack;
 use crate::place::Place;
 
@@ -41,8 +40,8 @@ impl UseMark {
 
 #[derive(Default)]
 pub(super) struct Group {
-    /// The directory's own inode. It is decoded, because each write below it replaces it.
-    pub inode: Option<Arc<Inode>>,
+    /// The directory's own inode.
+    pub inode: Option<Directory>,
     /// Whether a name without a record is absent.
     pub is_complete: bool,
     pub used: UseMark,
@@ -70,7 +69,7 @@ impl Group {
     /// Approximate bytes of memory, with its share of a hash table.
     pub fn size(&self) -> usize {
         2 * size_of::<Self>()
-            + self.inode.as_deref().map_or(0, Inode::size)
+            + self.inode.as_ref().map_or(0, Directory::size)
             + usize::from(self.packs.spilled())
                 * self.packs.capacity()
                 * size_of::<(Pack, UseMark)>()

@@ -51,6 +51,11 @@ impl Groups {
         self.size() < self.budget - self.budget / 32
     }
 
+    /// Whether memory matters more than the time to decode a row.
+    pub fn is_filling(&self) -> bool {
+        self.size() > self.budget / 16
+    }
+
     fn shard(&self, key: Key) -> &Shard {
         let id = match key {
             // New directories then go to a shard that is in the CPU's cache.

@@ -12,6 +12,7 @@
 
 mod admission;
 mod delta;
+mod directory;
 mod group;
 mod groups;
 mod pack;

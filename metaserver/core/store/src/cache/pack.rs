@@ -1,6 +1,7 @@
 //! Keeps some dozens of similar records in one buffer, in the order of their arrival. Pure.
 //!
-//! A record is a name and a value. The buffer starts with a base for each of the two.
+//! A record is a name and a value. The buffer has a base for each of the two, a label for each
+//! record, and then the records. So a lookup follows only one pointer.
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -28,11 +29,24 @@ struct Label {
     encoded_length: u16,
 }
 
+/// The bytes of a label.
+const LABEL: usize = 4;
+
+impl Label {
+    fn from_bytes([tag, value_length, low, high]: [u8; LABEL]) -> Self {
+        Self { tag, value_length, encoded_length: u16::from_le_bytes([low, high]) }
+    }
+
+    fn to_bytes(self) -> [u8; LABEL] {
+        let [low, high] = self.encoded_length.to_le_bytes();
+        [self.tag, self.value_length, low, high]
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Pack {
-    /// One for each record.
-    labels: Vec<Label>,
     bytes: Vec<u8>,
+    count: u16,
     /// The lengths of the bases of names and of values.
     bases: (u8, u8),
 }
@@ -42,7 +56,17 @@ impl Pack {
         let mut bytes = Vec::with_capacity((name.len() + value.len()).next_multiple_of(STEP));
         bytes.extend_from_slice(name);
         bytes.extend_from_slice(value);
-        Self { labels: Vec::new(), bytes, bases: (name.len() as u8, value.len() as u8) }
+        Self { bytes, count: 0, bases: (name.len() as u8, value.len() as u8) }
+    }
+
+    /// Where the label with this number starts.
+    fn label_at(&self, number: usize) -> usize {
+        usize::from(self.bases.0) + usize::from(self.bases.1) + number * LABEL
+    }
+
+    fn labels(&self) -> impl Iterator<Item = Label> {
+        let (labels, _) = self.bytes[self.label_at(0)..self.label_at(self.count())].as_chunks();
+        labels.iter().copied().map(Label::from_bytes)
     }
 
     fn name_base(&self) -> &[u8] {
@@ -54,35 +78,38 @@ impl Pack {
     }
 
     pub fn count(&self) -> usize {
-        self.labels.len()
+        self.count.into()
     }
 
     /// The allocated bytes.
     pub fn size(&self) -> usize {
-        self.labels.capacity() * size_of::<Label>() + self.bytes.capacity()
+        self.bytes.capacity()
     }
 
     /// The numbers of the records whose value is empty.
     pub fn blanks(&self) -> impl Iterator<Item = usize> {
-        (0..self.count()).filter(move |number| self.labels[*number].value_length == 0)
+        self.labels()
+            .enumerate()
+            .filter(|(_, label)| label.value_length == 0)
+            .map(|(number, _)| number)
     }
 
     fn records(&self) -> impl Iterator<Item = (Label, Range<usize>)> {
-        let mut end = usize::from(self.bases.0) + usize::from(self.bases.1);
-        self.labels.iter().map(move |label| {
+        let mut end = self.label_at(self.count());
+        self.labels().map(move |label| {
             let start = end;
             end += usize::from(label.encoded_length);
-            (*label, start..end)
+            (label, start..end)
         })
     }
 
-    /// Returns the number of a record, and its encoded value.
-    fn find(&self, place: Place<'_>, space: &mut Space) -> Option<(usize, &[u8])> {
+    /// Returns the number of a record, its label, and its encoded value.
+    fn find(&self, place: Place<'_>, space: &mut Space) -> Option<(usize, Label, &[u8])> {
         for (number, (label, range)) in self.records().enumerate() {
             if label.tag == place.hash as u8 {
                 let (name, rest) = delta::take_name(self.name_base(), &self.bytes[range], space);
                 if name == place.name {
-                    return Some((number, rest));
+                    return Some((number, label, rest));
                 }
             }
         }
@@ -90,8 +117,8 @@ impl Pack {
     }
 
     pub fn get<'s>(&self, place: Place<'_>, space: &'s mut Space) -> Option<&'s [u8]> {
-        let (number, bytes) = self.find(place, space)?;
-        Some(delta::take_value(self.value_base(), bytes, self.labels[number].value_length, space))
+        let (_, label, bytes) = self.find(place, space)?;
+        Some(delta::take_value(self.value_base(), bytes, label.value_length, space))
     }
 
     /// Calls `visit` with each name and value.
@@ -107,15 +134,16 @@ impl Pack {
     }
 
     pub fn remove(&mut self, place: Place<'_>) {
-        if let Some((number, _)) = self.find(place, &mut [0; MAX_LENGTH]) {
+        if let Some((number, ..)) = self.find(place, &mut [0; MAX_LENGTH]) {
             self.remove_at(number);
         }
     }
 
     pub fn remove_at(&mut self, number: usize) {
         let Some((_, range)) = self.records().nth(number) else { return };
-        self.labels.remove(number);
         self.bytes.drain(range);
+        self.bytes.drain(self.label_at(number)..self.label_at(number + 1));
+        self.count -= 1;
         if self.bytes.capacity() > 2 * (self.bytes.len() + STEP) {
             self.bytes.shrink_to_fit();
         }
@@ -148,13 +176,11 @@ impl Pack {
     }
 
     fn append(&mut self, label: Label, record: &[u8]) {
-        let length = self.bytes.len();
-        self.bytes.reserve_exact((length + record.len()).next_multiple_of(STEP) - length);
+        let (length, at) = (self.bytes.len(), self.label_at(self.count()));
+        self.bytes.reserve_exact((length + LABEL + record.len()).next_multiple_of(STEP) - length);
+        self.bytes.splice(at..at, label.to_bytes());
         self.bytes.extend_from_slice(record);
-        if self.labels.len() == self.labels.capacity() {
-            self.labels.reserve_exact(12);
-        }
-        self.labels.push(label);
+        self.count += 1;
     }
 
     /// Divides the records by their names.

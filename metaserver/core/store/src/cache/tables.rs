@@ -10,6 +10,7 @@ use quick_cache::sync::Cache as Table;
 use smallvec::SmallVec;
 
 use super::admission::Admission;
+use super::directory::Directory;
 use super::groups::{Groups, Key};
 use super::records::{self, BlockName};
 use super::stamps::{Item, Stamps};
@@ -103,7 +104,7 @@ impl Cache {
         let inodes = changes.inodes.iter().filter_map(|(_, inode)| inode.as_ref());
         for inode in inodes.filter(|inode| inode.is_directory()) {
             self.groups.change(Key::Directory(inode.id), |group| {
-                group.inode = Some(inode.clone());
+                group.inode = Some(Directory::new(inode, self.groups.is_filling()));
                 group.is_complete |= new_inodes.binary_search(&inode.id).is_ok();
             });
         }

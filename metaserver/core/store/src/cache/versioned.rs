@@ -11,6 +11,7 @@ use metafs_namespace::inode::{Dentry, Inode, Kind};
 use metafs_namespace::{Children, keys};
 
 use super::delta::{MAX_LENGTH, Space};
+use super::directory::Directory;
 use super::groups::Key;
 use super::records::{self, BlockName};
 use super::stamps::Item;
@@ -57,7 +58,9 @@ impl<'a> Versioned<'a> {
     }
 
     fn directory(self, id: u64) -> Option<Arc<Inode>> {
-        self.tables(Item::Inode(id))?.groups.read(Key::Directory(id), |group| group.inode.clone())
+        self.tables(Item::Inode(id))?
+            .groups
+            .read(Key::Directory(id), |group| group.inode.as_ref()?.inode())
     }
 
     fn file(self, id: u64) -> Option<Arc<Inode>> {
@@ -72,7 +75,8 @@ impl<'a> Versioned<'a> {
     pub fn add_inode(self, inode: &Arc<Inode>) {
         let Some(cache) = self.tables(Item::Inode(inode.id)) else { return };
         if inode.is_directory() {
-            cache.groups.change(Key::Directory(inode.id), |it| it.inode = Some(inode.clone()));
+            let kept = Directory::new(inode, cache.groups.is_filling());
+            cache.groups.change(Key::Directory(inode.id), |it| it.inode = Some(kept));
         } else {
             cache.files.insert(inode.id, inode.clone());
         }
