@@ -24,6 +24,10 @@ const SLOW_READ: Duration = Duration::from_micros(200);
 /// After so many slow reads, a reader expects more of them.
 const SLOW_READS: u64 = 3;
 
+/// After a miss, so many reads of a query skip the attempt in memory. They mostly miss too, and the
+/// attempt costs about as much as a read from the page cache.
+const PRESUMED_MISSES: u64 = 7;
+
 /// Runs `wait`. An async worker first gives its other tasks to another thread.
 pub(crate) fn off_worker<T>(wait: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
@@ -32,7 +36,7 @@ pub(crate) fn off_worker<T>(wait: impl FnOnce() -> T) -> T {
     }
 }
 
-/// The reads that RocksDB's memory could not answer.
+/// The reads that RocksDB's memory could not answer, and those of [`PRESUMED_MISSES`].
 #[derive(Default)]
 pub(crate) struct Misses {
     count: AtomicU64,
@@ -81,6 +85,7 @@ pub(crate) struct StoredRows<'a> {
     has_failed: AtomicBool,
     waited_nanos: AtomicU64,
     slow_reads: AtomicU64,
+    presumed_misses: AtomicU64,
 }
 
 /// Whether a read of the memory has ended because it needs a file.
@@ -94,8 +99,18 @@ fn has_skipped_too_many(error: &rocksdb::Error) -> bool {
 
 impl<'a> StoredRows<'a> {
     pub fn new(db: &'a DB, damage: &'a Damage, misses: &'a Misses, on_miss: OnMiss) -> Self {
-        let (has_failed, waited_nanos, slow_reads) = Default::default();
-        Self { db, snapshot: None, damage, misses, on_miss, has_failed, waited_nanos, slow_reads }
+        let (has_failed, waited_nanos, slow_reads, presumed_misses) = Default::default();
+        Self {
+            db,
+            snapshot: None,
+            damage,
+            misses,
+            on_miss,
+            has_failed,
+            waited_nanos,
+            slow_reads,
+            presumed_misses,
+        }
     }
 
     /// Whether a read has failed because of [`OnMiss::Fail`]. Then no result counts.
@@ -126,17 +141,24 @@ impl<'a> StoredRows<'a> {
         &self,
         mut read: impl FnMut(ReadTier) -> Result<T, rocksdb::Error>,
     ) -> Result<T, RowsError> {
-        let mut result = read(ReadTier::BlockCache);
-        if result.as_ref().is_err_and(is_miss) {
-            if self.on_miss == OnMiss::Fail {
+        let presumed = self.presumed_misses.load(Ordering::Relaxed);
+        let result = match (presumed == 0).then(|| read(ReadTier::BlockCache)) {
+            Some(result) if !result.as_ref().is_err_and(is_miss) => result,
+            Some(miss) if self.on_miss == OnMiss::Fail => {
                 self.has_failed.store(true, Ordering::Relaxed);
-            } else {
-                let time;
-                (result, time) = self.misses.wait(|| read(ReadTier::All));
+                miss
+            }
+            _ => {
+                if self.on_miss == OnMiss::Load && self.snapshot.is_some() {
+                    let left = presumed.checked_sub(1).unwrap_or(PRESUMED_MISSES);
+                    self.presumed_misses.store(left, Ordering::Relaxed);
+                }
+                let (result, time) = self.misses.wait(|| read(ReadTier::All));
                 self.waited_nanos.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
                 self.slow_reads.fetch_add(u64::from(time >= SLOW_READ), Ordering::Relaxed);
+                result
             }
-        }
+        };
         result.inspect_err(|e| self.damage.check_read(self.db, e)).map_err(storage_error)
     }
 

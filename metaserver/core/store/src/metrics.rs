@@ -48,7 +48,11 @@ impl Collector for StoreMetrics {
         }
         let misses = &self.0.misses;
         for (name, help, value) in [
-            ("metafs_store_misses", "Reads of rows that needed a file", misses.count() as f64),
+            (
+                "metafs_store_misses",
+                "Reads of rows from files, and up to seven that follow each",
+                misses.count() as f64,
+            ),
             (
                 "metafs_store_disk_wait_seconds",
                 "Time that reads of rows have waited for files",
