@@ -85,6 +85,7 @@ pub use restrictions::{Action, Restriction, Restrictions};
 pub use rows::changes::{RowChange, RowChanges};
 pub use rows::map::RowMap;
 pub use rows::memory::MemoryRows;
+pub use rows::metered::MeteredRows;
 pub use rows::{
     Changes, Children, Rows, read_child, read_children, read_dentry, read_entries, read_inode,
     read_page, read_settings, read_state,

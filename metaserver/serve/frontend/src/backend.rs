@@ -197,8 +197,8 @@ pub trait Backend: HaService + 'static {
     async fn change_tokens(&self, op: TokenOp) -> Result<Reply, FsError>;
 }
 
-/// A query first runs in memory. If it lacks a row there, it gets an error, and runs again with the
-/// disk. So it must be safe to repeat.
+/// A query first runs in memory. If it lacks a row there, or reads very many, it gets an error. It
+/// then runs again with the disk, while commands are applied. So it must be safe to repeat.
 impl dyn Backend {
     /// Runs `read` on committed state of the given freshness.
     ///

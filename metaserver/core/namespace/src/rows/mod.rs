@@ -5,6 +5,7 @@
 pub(crate) mod changes;
 pub(crate) mod map;
 pub mod memory;
+pub(crate) mod metered;
 pub mod parallel;
 
 use std::borrow::Cow;

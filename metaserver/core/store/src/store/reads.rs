@@ -1,12 +1,15 @@
 //! Runs queries: in memory under the read lock, or without a lock on a version of the rows.
 
-use metafs_namespace::Rows;
+use metafs_namespace::{MeteredRows, Rows};
 use parking_lot::RwLock;
 
 use super::{Applied, Store};
 use crate::cache::{Access, Cache, Cached};
 use crate::disk::{OnMiss, StoredRows};
 use crate::rows::CurrentRows;
+
+/// Rows that a query may read while the apply thread waits. All blocks of a file are fewer.
+pub(super) const MAX_LOCKED_ROWS: usize = 16 << 10;
 
 /// The rows as of one batch, while later ones are applied.
 pub(super) type VersionRows<'a> = Cached<&'a RwLock<Applied>, CurrentRows<'a>>;
@@ -18,15 +21,16 @@ impl Access for &RwLock<Applied> {
 }
 
 impl Store {
-    /// Runs `query` on the current rows, if all that it needs is in memory.
+    /// Runs `query` on the current rows, if it needs few of them, and all are in memory.
     ///
     /// Otherwise a read fails, and the result is `None`, whatever the query makes of that error.
-    /// The query must be short, because it blocks the apply thread. It must not read the store
-    /// again: the second read lock could wait for a writer that waits for the first.
+    /// The query blocks the apply thread. It must not read the store again: the second read lock
+    /// could wait for a writer that waits for the first.
     pub fn try_read<T>(&self, query: impl FnOnce(&dyn Rows) -> T) -> Option<T> {
         let applied = self.applied.read();
         let rows = self.locked_rows(&applied, OnMiss::Fail);
-        Some(query(&rows)).filter(|_| !rows.rows.stored.needs_disk())
+        let metered = MeteredRows::new(&rows, MAX_LOCKED_ROWS);
+        Some(query(&metered)).filter(|_| !metered.is_exceeded() && !rows.rows.stored.needs_disk())
     }
 
     /// Runs `query` on the rows as they are at its start. Entries are applied meanwhile.
