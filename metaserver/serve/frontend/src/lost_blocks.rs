@@ -11,7 +11,10 @@ use metafs_namespace::{Caller, FsError, path};
 
 use crate::backend::Backend;
 use crate::snapshots;
-use crate::walk::Walk;
+use crate::walk::{Step, Walk};
+
+/// A part of the list ends when its paths have so many bytes.
+const PART_BYTES: usize = 64 << 10;
 
 /// A file that has lost blocks.
 pub struct Loss {
@@ -21,6 +24,7 @@ pub struct Loss {
 
 pub struct LostBlocks {
     walk: Walk,
+    step: Step,
     /// A block is listed in snapshots even if the present tree has it too.
     repeats: bool,
 }
@@ -29,7 +33,7 @@ impl LostBlocks {
     pub async fn new(backend: &dyn Backend, walk: Walk, includes_snapshots: bool) -> Self {
         let repeats = includes_snapshots || snapshots::is_below(walk.top());
         let has_snapshots = repeats || may_concern_snapshots(backend).await;
-        Self { walk: walk.with_snapshots(has_snapshots), repeats }
+        Self { walk: walk.with_snapshots(has_snapshots), step: Step::default(), repeats }
     }
 
     /// Returns the next files, which may be none; `None`: the list has ended.
@@ -41,10 +45,15 @@ impl LostBlocks {
         backend: &dyn Backend,
         caller: &Caller,
     ) -> Result<Option<Vec<Loss>>, FsError> {
-        let Some(entries) = self.walk.next(backend, caller).await? else { return Ok(None) };
-        let mut losses = Vec::new();
+        if self.step.is_finished() {
+            let Some(step) = self.walk.next(backend, caller).await? else { return Ok(None) };
+            self.step = step;
+        }
+        let (mut losses, mut bytes) = (Vec::new(), 0);
         let eras = backend.peek(|view| Ok(view.eras()?)).unwrap_or_default();
-        for entry in entries {
+        while bytes < PART_BYTES
+            && let Some(entry) = self.step.next_entry()
+        {
             let mut blocks = Vec::from_iter(entry.lost_blocks(backend.datanodes()));
             for row in entry.blocks.iter().filter(|row| backend.datanodes().is_in_store(row)) {
                 let fault = backend.datanodes().store_fault(&eras, row);
@@ -60,7 +69,8 @@ impl LostBlocks {
                 }
             }
             if !blocks.is_empty() {
-                losses.push(Loss { path: entry.path, blocks });
+                bytes += entry.path.len();
+                losses.push(Loss { path: entry.path.clone(), blocks });
             }
         }
         Ok(Some(losses))

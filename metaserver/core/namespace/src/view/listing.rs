@@ -39,6 +39,11 @@ impl Page {
         inodes.iter().map(|inode| (&**inode, if self.is_file { "" } else { inode.name.as_str() }))
     }
 
+    /// The inodes of a directory's entries, for [`View::page_in`].
+    pub fn inodes(&self) -> &[Arc<Inode>] {
+        self.children.inodes.get(self.range.clone()).unwrap_or_default()
+    }
+
     /// Encodes the page. All callers must pass the same function: the bytes are kept for as long as
     /// the storage caches the inodes.
     pub fn encoded(&self, encode: fn(&Self) -> Vec<u8>) -> Vec<u8> {
@@ -141,10 +146,24 @@ impl<R: Rows + ?Sized> View<'_, R> {
         self.check_target(caller, resolved, Access::READ_EXECUTE)?;
         let named = start_after.map(|after| self.name_by_id(caller, after)).transpose()?.flatten();
         let start_after = named.as_deref().or(start_after);
+        let count = match inode.is_dot_snapshot() {
+            true => resolved.parent().map_or(0, |root| root.snapshots.get().snapshots),
+            false => directory.children,
+        };
+        self.read_page(inode, (count, policy), start_after, limit).map(Some)
+    }
+
+    /// Lists a directory with `count` entries, which inherit `policy`. It checks no permission.
+    pub(super) fn read_page(
+        &self,
+        inode: &Inode,
+        (count, policy): (u32, u8),
+        start_after: Option<&[u8]>,
+        limit: usize,
+    ) -> Result<Page, Failure> {
         let (after, mut is_short) = (start_after.unwrap_or_default(), false);
-        let (mut count, wanted) = (directory.children, limit.saturating_add(1));
+        let wanted = limit.saturating_add(1);
         let mut children = if inode.is_dot_snapshot() {
-            count = resolved.parent().map_or(0, |root| root.snapshots.get().snapshots);
             let snapshots = self.snapshots_of(inode.parent, after, wanted)?;
             Children::new(snapshots.into_iter().map(|(_, top)| top).collect())
         } else if let Some(snapshot) = inode.snapshot() {
@@ -173,7 +192,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             None => count.saturating_sub(range.len() as u32),
             Some(_) => u32::from(is_short || range.end < inodes.len()),
         };
-        Ok(Some(Page { children, range, is_file: false, remaining, format: self.format() }))
+        Ok(Page { children, range, is_file: false, remaining, format: self.format() })
     }
 
     /// Lists `/.reserved`; `None` for other paths.

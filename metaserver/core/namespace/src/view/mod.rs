@@ -2,6 +2,7 @@
 //!
 //! Queries change nothing, not even access times. They accept the paths of [`View::real_path`].
 
+mod descent;
 mod inodes;
 mod listing;
 

@@ -19,6 +19,8 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let (top, cookie) = (path::normalize(top)?, cookie.unwrap_or_else(|| START.to_owned()));
     let walk = match cookie.as_str() {
         "" | START => Walk::new(&top),
+        // Renames may have made the path longer than those that clients may send.
+        last if last.starts_with('/') && !last.contains("//") => Walk::resume(&top, last),
         last => Walk::resume(&top, &path::normalize(last)?),
     };
     let (backend, caller) = (call.backend(), call.caller()?);

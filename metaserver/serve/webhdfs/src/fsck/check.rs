@@ -93,8 +93,8 @@ impl Fsck {
         let (started, path) = (Instant::now(), &self.options.path);
         let mut walk = Walk::new(path).with_snapshots(self.options.snapshots);
         let mut totals = Totals::default();
-        while let Some(entries) = walk.next(&*self.backend, &self.caller).await? {
-            for entry in &entries {
+        while let Some(mut step) = walk.next(&*self.backend, &self.caller).await? {
+            while let Some(entry) = step.next_entry() {
                 if entry.status.kind == Kind::Directory {
                     totals.directories += 1;
                     if self.options.files {
@@ -248,11 +248,12 @@ impl Fsck {
             return Err(FsError::new(ErrorKind::Io, message));
         }
         // The report may have waited long for the client since the file was read.
-        let present = match Walk::new(path).next(&*self.backend, &self.caller).await {
+        let mut present = match Walk::new(path).next(&*self.backend, &self.caller).await {
             Err(error) if error.kind == ErrorKind::FileNotFound => return Ok(()),
             entries => entries?.unwrap_or_default(),
         };
-        let is_unchanged = present.first().is_some_and(|present| present.blocks == file.blocks);
+        let is_unchanged =
+            present.next_entry().is_some_and(|present| present.blocks == file.blocks);
         if !is_unchanged || file.lost_blocks(datanodes).next().is_none() {
             return Ok(());
         }

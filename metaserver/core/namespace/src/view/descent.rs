@@ -1,0 +1,68 @@
+//! Lets a walk descend from inode to inode. If it resolved the path of each directory, its cost
+//! would grow with the square of the depth.
+
+use std::sync::Arc;
+
+use super::{Page, View};
+use crate::caller::Caller;
+use crate::error::Failure;
+use crate::inode::Inode;
+use crate::permission::access::Access;
+use crate::permission::{Checks, Subject, denied, is_allowed};
+use crate::rows::Rows;
+
+impl<R: Rows + ?Sized> View<'_, R> {
+    /// The root and the inode of each name of the real path, with their storage policies in force.
+    ///
+    /// # Errors
+    /// AccessControl.
+    pub fn inodes_along(
+        &self,
+        caller: &Caller,
+        path: &str,
+    ) -> Result<Vec<Option<Arc<Inode>>>, Failure> {
+        self.at(caller, path, |resolved| {
+            let (mut chain, mut policy) = (Vec::new(), 0);
+            for inode in &resolved.inodes {
+                let inode = inode.inheriting(if inode.is_dot_snapshot() { 0 } else { policy });
+                policy = inode.storage_policy;
+                chain.push(Some(inode));
+            }
+            chain.resize(resolved.names.len() + 1, None);
+            Ok(chain)
+        })
+    }
+
+    /// Like [`View::page`], for a directory that the caller has found at `path` in this view.
+    ///
+    /// # Errors
+    /// AccessControl.
+    pub fn page_in(
+        &self,
+        caller: &Caller,
+        (path, directory): (&str, &Inode),
+        after: &str,
+        limit: usize,
+    ) -> Result<Page, Failure> {
+        self.check_found(caller, path, directory)?;
+        let count = directory.directory().map_or(0, |body| body.children);
+        self.read_page(directory, (count, directory.storage_policy), Some(after.as_bytes()), limit)
+    }
+
+    /// Checks the permission to list such a directory. The error omits the real path, which may be
+    /// hidden.
+    pub(crate) fn check_found(
+        &self,
+        caller: &Caller,
+        path: &str,
+        inode: &Inode,
+    ) -> Result<(), Failure> {
+        let subject =
+            Subject::Inode { inode, path: &mut || Ok(self.real_path(path)?.into_owned()) };
+        let list = Checks::on_target(Access::READ_EXECUTE);
+        if is_allowed(&*self.effective_caller(caller)?, subject, list) {
+            return Ok(());
+        }
+        Err(denied(caller, inode, Access::READ_EXECUTE, path).into())
+    }
+}
