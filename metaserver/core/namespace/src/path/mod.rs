@@ -120,7 +120,7 @@ pub fn parent(path: &str) -> Option<&str> {
 }
 
 pub fn join(parent: &str, name: &str) -> String {
-    if parent == "/" { format!("/{name}") } else { format!("{parent}/{name}") }
+    [if parent == "/" { "" } else { parent }, "/", name].concat()
 }
 
 /// Whether a normal `path` is `ancestor` or lies below it.
@@ -139,7 +139,8 @@ pub fn check_length(op: &str, path: &str) -> Result<(), FsError> {
     if is_too_long(path) { Err(too_long(&format!("{op}: "))) } else { Ok(()) }
 }
 
-fn is_too_long(path: &str) -> bool {
+/// Whether no client may send the path. Renames can give an inode such a path.
+pub fn is_too_long(path: &str) -> bool {
     // A short path cannot be above the limits, so most paths cost one comparison.
     path.len() > 2 * MAX_PATH_DEPTH
         && (path.len() > MAX_PATH_LENGTH && path.encode_utf16().count() > MAX_PATH_LENGTH

@@ -1,7 +1,10 @@
 //! Reads the counts and quotas of a tree.
 
+use std::sync::Arc;
+
 use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure};
+use crate::inode::Inode;
 use crate::path::resolve::not_found;
 use crate::permission::access::Access;
 use crate::quota::usage::{Delta, consumed_by_type};
@@ -25,20 +28,25 @@ impl<R: Rows + ?Sized> View<'_, R> {
             if inode.is_directory() {
                 self.check_target(caller, resolved, Access::READ_EXECUTE)?;
             }
-            let usage = inode.usage().delta().plus(Delta::held_by(inode)).usage();
-            let directory = inode.directory();
-            Ok(ContentSummary {
-                directories: usage.directories,
-                files: usage.files,
-                length: usage.length,
-                space_consumed: usage.space,
-                quota: directory.and_then(|d| d.quota),
-                space_quota: directory.and_then(|d| d.space_quota),
-                type_quotas: inode.type_quotas.all(),
-                consumed_by_type: consumed_by_type(resolved.version()),
-                in_snapshots: inode.snapshots.get().held.of_entries(),
-            })
+            Ok(summarize(inode, resolved.version()))
         })
+    }
+
+    /// Like [`Self::content_summary`], for an inode that the caller has found at `path` in this
+    /// view.
+    ///
+    /// # Errors
+    /// AccessControl.
+    pub fn summary_of(
+        &self,
+        caller: &Caller,
+        path: &str,
+        inode: &Arc<Inode>,
+    ) -> Result<ContentSummary, Failure> {
+        if inode.is_directory() {
+            self.check_found(caller, path, inode)?;
+        }
+        Ok(summarize(inode, std::slice::from_ref(inode)))
     }
 
     /// `getQuotaUsage`.
@@ -52,5 +60,22 @@ impl<R: Rows + ?Sized> View<'_, R> {
             }
             other => other,
         }
+    }
+}
+
+/// `chain` ends with `inode`, and decides its storage policy.
+fn summarize(inode: &Inode, chain: &[Arc<Inode>]) -> ContentSummary {
+    let usage = inode.usage().delta().plus(Delta::held_by(inode)).usage();
+    let directory = inode.directory();
+    ContentSummary {
+        directories: usage.directories,
+        files: usage.files,
+        length: usage.length,
+        space_consumed: usage.space,
+        quota: directory.and_then(|d| d.quota),
+        space_quota: directory.and_then(|d| d.space_quota),
+        type_quotas: inode.type_quotas.all(),
+        consumed_by_type: consumed_by_type(chain),
+        in_snapshots: inode.snapshots.get().held.of_entries(),
     }
 }

@@ -65,13 +65,27 @@ impl<R: Rows + ?Sized> View<'_, R> {
         check: &mut ListCheck,
         budget: usize,
     ) -> Result<bool, Failure> {
-        if self.effective_caller(caller)?.superuser {
+        match self.find(caller, path)? {
+            Some(top) => self.check_listable_in(caller, (path, &top), check, budget),
+            None => Ok(true),
+        }
+    }
+
+    /// Like [`Self::check_listable`], for an inode that the caller has found at `path` in this view.
+    ///
+    /// # Errors
+    /// As [`Self::check_listable`].
+    pub fn check_listable_in(
+        &self,
+        caller: &Caller,
+        (path, top): (&str, &Inode),
+        check: &mut ListCheck,
+        budget: usize,
+    ) -> Result<bool, Failure> {
+        if self.effective_caller(caller)?.superuser || !top.is_directory() {
             return Ok(true);
         }
-        let Some(top) = self.find(caller, path)?.filter(|top| top.is_directory()) else {
-            return Ok(true);
-        };
-        self.check_list(caller, path, &[], &top)?;
+        self.check_list(caller, path, &[], top)?;
         if check.levels.first().is_some_and(|level| level.directory == top.id)
             && check.snapshot == top.snapshot()
         {
@@ -80,7 +94,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             let unsure = check.levels.iter_mut().filter(|level| has_changed && level.unseen > 0);
             unsure.for_each(|level| level.unseen = u64::MAX);
         } else {
-            check.levels = Vec::from_iter(self.level_for(caller, path, &[], &top)?);
+            check.levels = Vec::from_iter(self.level_for(caller, path, &[], top)?);
         }
         (check.checksum, check.snapshot) = (self.state.checksum, top.snapshot());
         let limit = check.cost.saturating_add(budget);

@@ -1,5 +1,7 @@
 //! Describes a file or a directory, with the totals of all that is below it.
 
+use std::sync::Arc;
+
 use metafs_namespace::inode::{self, Inode};
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Failure, ListCheck, path};
@@ -13,6 +15,8 @@ use crate::error::missing;
 const OWN_CHECK: usize = 50_000;
 /// The same for each entry of a listing.
 const CHILD_CHECK: usize = 5000;
+/// So many bytes of a path cost as much as an inode.
+const PATH_BYTES: usize = 256;
 
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -80,17 +84,35 @@ impl Entry {
 impl Usage {
     /// Returns what `getContentSummary` tells the caller, so that the page reveals no more.
     pub fn of(at: Scope<'_, '_>) -> Result<Option<Self>, Failure> {
-        Self::checked(at, OWN_CHECK, &mut 0)
+        Self::at_path(at, OWN_CHECK, &mut 0)
     }
 
-    fn checked(
+    fn at_path(
         at: Scope<'_, '_>,
         budget: usize,
         cost: &mut usize,
     ) -> Result<Option<Self>, Failure> {
+        let mut chain = match at.view.inodes_along(at.caller, at.path) {
+            Err(Failure::Fs(_)) => return Ok(None),
+            chain => chain?,
+        };
+        *cost += chain.len();
+        chain.pop().flatten().map_or(Ok(None), |inode| Self::checked(at, &inode, budget, cost))
+    }
+
+    fn checked(
+        at: Scope<'_, '_>,
+        inode: &Arc<Inode>,
+        budget: usize,
+        cost: &mut usize,
+    ) -> Result<Option<Self>, Failure> {
+        // `.snapshot` and the like have no totals.
+        if inode.id == 0 {
+            return Ok(None);
+        }
         if at.is_secure {
             let mut check = ListCheck::default();
-            let result = at.view.check_listable(at.caller, at.path, &mut check, budget);
+            let result = at.view.check_listable_in(at.caller, (at.path, inode), &mut check, budget);
             *cost += check.cost;
             match result {
                 Ok(true) => {}
@@ -98,7 +120,7 @@ impl Usage {
                 Err(failure) => return Err(failure),
             }
         }
-        match at.view.content_summary(at.caller, at.path) {
+        match at.view.summary_of(at.caller, at.path, inode) {
             Ok(summary) => Ok(Some(Self {
                 bytes: summary.length,
                 space: summary.space_consumed,
@@ -117,7 +139,7 @@ impl Usage {
     /// Like [`Self::of`], for an entry of a directory. Adds the inodes that it reads to `cost`.
     pub fn of_child(
         at: Scope<'_, '_>,
-        child: &Inode,
+        child: &Arc<Inode>,
         cost: &mut usize,
     ) -> Result<Option<Self>, Failure> {
         if !child.is_directory() {
@@ -125,13 +147,14 @@ impl Usage {
             let (bytes, space) = (own.length, own.space);
             return Ok(Some(Self { bytes, space, files: 1, ..Self::default() }));
         }
-        Self::of_listed(Scope { path: &path::join(at.path, &child.name), ..at }, cost)
+        let path = &path::join(at.path, &child.name);
+        *cost += 1 + path.len() / PATH_BYTES;
+        Self::checked(Scope { path, ..at }, child, CHILD_CHECK, cost)
     }
 
     /// The same for a directory that is one row of a list.
     pub fn of_listed(at: Scope<'_, '_>, cost: &mut usize) -> Result<Option<Self>, Failure> {
-        *cost += path::components(at.path).count();
-        Self::checked(at, CHILD_CHECK, cost)
+        Self::at_path(at, CHILD_CHECK, cost)
     }
 
     /// Returns the part that a listing of the tree finds.

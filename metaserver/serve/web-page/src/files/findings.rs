@@ -9,6 +9,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use metafs_namespace::inode::Inode;
 use metafs_namespace::{Failure, path};
@@ -17,6 +18,7 @@ use serde::Serialize;
 use super::entry::{Amount, Usage};
 use super::listing::BATCH;
 use super::reader::Scope;
+use crate::error::missing;
 
 /// Inodes that a search reads.
 pub(crate) const BUDGET: usize = 50_000;
@@ -92,22 +94,46 @@ enum Place {
     InTable,
 }
 
+/// A directory that the caller may list.
+struct Directory {
+    inode: Arc<Inode>,
+    usage: Usage,
+    /// The caller may see its totals, and so those of all directories below it.
+    is_checked: bool,
+    place: Place,
+}
+
+impl Directory {
+    /// `usage` is `None` if the caller may not see it.
+    fn new(inode: &Arc<Inode>, usage: Option<Usage>, place: Place) -> Self {
+        let is_checked = usage.is_some();
+        let usage = usage.unwrap_or(hidden(inode.usage().directories));
+        Self { inode: inode.clone(), usage, is_checked, place }
+    }
+}
+
 #[derive(Default)]
 struct Search {
     findings: Findings,
     /// Directories with subdirectories, by their number of files and their path.
-    waiting: BTreeMap<(u64, String), (Usage, Place)>,
+    waiting: BTreeMap<(u64, String), Directory>,
     cost: usize,
 }
 
 impl Search {
-    fn add(&mut self, path: String, usage: Usage, place: Place) {
+    fn add(&mut self, path: String, directory: Directory) {
+        let Directory { usage, place, .. } = directory;
+        // Renames can make such a path. The page could not open it.
+        if path::is_too_long(&path) {
+            self.findings.partial = true;
+            return;
+        }
         if usage.live().directories <= 1 {
             return self.findings.judge(&path, usage, place == Place::InTable);
         }
-        self.waiting.insert((usage.live().files, path), (usage, place));
+        self.waiting.insert((usage.live().files, path), directory);
         if self.waiting.len() > MAX_WAITING
-            && let Some(((_, path), (usage, place))) = self.waiting.pop_first()
+            && let Some(((_, path), Directory { usage, place, .. })) = self.waiting.pop_first()
         {
             self.findings.judge(&path, usage, place == Place::InTable);
             self.findings.partial = true;
@@ -115,49 +141,49 @@ impl Search {
     }
 
     /// `None`: the caller may not list the subdirectory.
-    fn usage(&mut self, at: Scope<'_, '_>, child: &Inode) -> Result<Option<Usage>, Failure> {
-        Ok(match Usage::of_child(at, child, &mut self.cost)? {
-            None if at.is_secure => {
-                Usage::of_child(Scope { is_secure: false, ..at }, child, &mut 0)?
-                    .map(|usage| hidden(usage.live().directories))
-            }
-            usage => usage,
-        })
+    fn child(
+        &mut self,
+        at: Scope<'_, '_>,
+        inode: &Arc<Inode>,
+    ) -> Result<Option<Directory>, Failure> {
+        let usage = Usage::of_child(at, inode, &mut self.cost)?;
+        let may_list = usage.is_some()
+            || Usage::of_child(Scope { is_secure: false, ..at }, inode, &mut 0)?.is_some();
+        Ok(may_list.then(|| Directory::new(inode, usage, Place::Below)))
     }
 
     /// Judges a directory, and adds its subdirectories until the cost reaches `limit`.
     fn visit(
         &mut self,
         at: Scope<'_, '_>,
-        usage: Usage,
-        place: Place,
+        Directory { inode: directory, usage, is_checked, place }: Directory,
         limit: usize,
     ) -> Result<(), Failure> {
+        let at = Scope { is_secure: at.is_secure && !is_checked, ..at };
         let live = usage.live();
         let (mut unseen, mut explained, mut last) = (live.directories - 1, 0, String::new());
         let (may_be_table, mut is_table) =
             (place == Place::Below && has_small_files(&usage), false);
-        while unseen > 0
-            && self.cost < limit
-            && let Some(page) = at.view.page(at.caller, at.path, Some(last.as_bytes()), BATCH)?
-        {
+        while unseen > 0 && self.cost < limit {
+            let page = at.view.page_in(at.caller, (at.path, &directory), &last, BATCH)?;
             self.cost += page.entries().len() + 1;
-            for (inode, name) in page.entries() {
+            for inode in page.inodes() {
+                let name = inode.name.as_str();
                 if at.is_secure && self.cost >= limit {
                     break;
                 }
                 name.clone_into(&mut last);
                 unseen = unseen.saturating_sub(inode.usage().directories);
                 if inode.is_directory()
-                    && let Some(below) = self.usage(at, inode)?
+                    && let Some(below) = self.child(at, inode)?
                 {
                     let in_table = place == Place::InTable || (may_be_table && is_partition(name));
-                    if has_small_files(&below) {
+                    if has_small_files(&below.usage) {
                         is_table |= in_table;
-                        explained = below.live().files.max(explained);
+                        explained = below.usage.live().files.max(explained);
                     }
                     let place = if in_table { Place::InTable } else { Place::Below };
-                    self.add(path::join(at.path, name), below, place);
+                    self.add(path::join(at.path, name), Directory { place, ..below });
                 }
             }
         }
@@ -170,14 +196,15 @@ impl Search {
 }
 
 pub(crate) fn search(at: Scope<'_, '_>, budget: usize) -> Result<Findings, Failure> {
-    let all = at.view.content_summary(at.caller, at.path)?;
-    let directories = all.directories.saturating_sub(all.in_snapshots.directories);
+    // For its errors.
+    at.view.content_summary(at.caller, at.path)?;
+    let top = at.view.find(at.caller, at.path)?.ok_or_else(|| missing(at.path))?;
     let mut search = Search::default();
-    search.add(at.path.to_owned(), Usage::of(at)?.unwrap_or(hidden(directories)), Place::Top);
-    while let Some(((_, path), (usage, place))) = search.waiting.pop_last() {
+    search.add(at.path.to_owned(), Directory::new(&top, Usage::of(at)?, Place::Top));
+    while let Some(((_, path), directory)) = search.waiting.pop_last() {
         // One huge directory must leave something for the others.
         let limit = budget.min(search.cost + budget / 2);
-        search.visit(Scope { path: &path, ..at }, usage, place, limit)?;
+        search.visit(Scope { path: &path, ..at }, directory, limit)?;
     }
     Ok(search.findings)
 }

@@ -6,8 +6,8 @@
 
 use std::cmp::Ordering;
 
-use metafs_namespace::Failure;
 use metafs_namespace::inode::Inode;
+use metafs_namespace::{Failure, path};
 use serde::{Deserialize, Serialize};
 
 use super::entry::{Entry, Usage, given_name};
@@ -95,13 +95,14 @@ pub(crate) fn step(at: Scope<'_, '_>, query: &Query, budget: usize) -> Result<St
     let start = if is_stored_order { (&query.from).max(&query.after) } else { &query.from };
     let (filter, mut last) = (query.filter.to_lowercase(), start.clone());
     let (mut step, mut cost) = (Step::default(), 0);
+    let depth = path::components(&at.view.real_path(at.path)?).count();
     loop {
         if let Some(name) = at.view.pass_other_entries(at.caller, at.path, last.as_bytes())? {
             return Ok(Step { next: Some(String::from_utf8_lossy(&name).into_owned()), ..step });
         }
         let page = at.view.page(at.caller, at.path, Some(last.as_bytes()), BATCH)?;
         let page = page.ok_or_else(|| missing(at.path))?;
-        for (inode, name) in page.entries() {
+        for (inode, (_, name)) in page.inodes().iter().zip(page.entries()) {
             if step.read + cost >= budget {
                 return Ok(Step { next: Some(last), ..step });
             }
@@ -119,5 +120,7 @@ pub(crate) fn step(at: Scope<'_, '_>, query: &Query, budget: usize) -> Result<St
         if page.remaining == 0 {
             return Ok(step);
         }
+        // Each page resolves the path again.
+        cost += depth;
     }
 }

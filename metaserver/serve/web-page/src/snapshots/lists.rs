@@ -2,6 +2,7 @@
 
 use std::iter::successors;
 
+use metafs_namespace::inode::Inode;
 use metafs_namespace::snapshots::{DOT_SNAPSHOT, ListedSnapshot, Snapshottable};
 use metafs_namespace::{Failure, path};
 use serde::{Deserialize, Serialize};
@@ -53,13 +54,16 @@ impl Page {
 
 /// Returns the snapshottable directory at or above the path.
 fn covering(at: Scope<'_, '_>) -> Result<Option<String>, Failure> {
-    let mut paths = Vec::from_iter(successors(Some(at.path), |below| path::parent(below)));
-    while let Some(path) = paths.pop() {
-        if at.view.find(at.caller, path)?.is_some_and(|inode| inode.is_snapshottable()) {
-            return Ok(Some(path.to_owned()));
-        }
-    }
-    Ok(None)
+    let chain = at.view.inodes_along(at.caller, at.path)?;
+    let paths = successors(Some(at.path), |below| path::parent(below));
+    // A path into a snapshot has a former version of its root, right above `.snapshot`.
+    let is_root = |inode: &Inode| inode.is_snapshottable() || inode.snapshot().is_some();
+    let roots =
+        paths.zip(chain.iter().rev()).filter(|(_, inode)| inode.as_deref().is_some_and(is_root));
+    // Above an inode id, the given path is not the real one.
+    let Some((root, _)) = roots.last() else { return Ok(None) };
+    let is_real = at.view.find(at.caller, root)?.is_some_and(|inode| inode.is_snapshottable());
+    Ok(is_real.then(|| root.to_owned()))
 }
 
 /// Lists the snapshottable directories below the path: the caller's, or all for a superuser.
