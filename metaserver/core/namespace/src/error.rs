@@ -110,10 +110,23 @@ pub struct FsError {
     pub message: String,
 }
 
+/// Limit of a message in bytes. Two paths of clients fit, but the path of an inode id may not.
+const MAX_MESSAGE: usize = 50_000;
+
 impl FsError {
+    /// A very long message loses its middle.
     pub fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into() }
+        Self { kind, message: shorten(message.into()) }
     }
+}
+
+fn shorten(message: String) -> String {
+    if message.len() <= MAX_MESSAGE {
+        return message;
+    }
+    let [head, tail] = [MAX_MESSAGE / 4, message.len() - MAX_MESSAGE / 4]
+        .map(|index| message.floor_char_boundary(index));
+    [&message[..head], " ... ", &message[tail..]].concat()
 }
 
 impl From<FormatTooLow> for FsError {

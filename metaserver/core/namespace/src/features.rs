@@ -93,6 +93,10 @@ pub const KMS_KEY: Feature = Feature { format: Format::V5, name: "backup.s3.kmsK
 /// Kept trees and the trash age by running time; see [`crate::state::time_jumps`].
 pub const RUNNING_TIME: Feature = Feature { format: Format::V5, name: "The running time" };
 
+/// The record of a deletion has no longer path than clients may send.
+pub const SHORT_KEPT_PATHS: Feature =
+    Feature { format: Format::V6, name: "A shortened path of a deletion" };
+
 /// The backup contains the settings, and [`crate::Settings::inherit`] takes them from it.
 pub const SETTINGS_IN_BACKUP: Feature = Feature { format: Format::V5, name: "inherit" };
 

@@ -65,7 +65,7 @@ pub(crate) fn check(
     // A reader may have the block from a snapshot. No user writes to one.
     let path = match subject {
         Subject::Block(_) if access == Access::READ => view.visible_path(inode)?,
-        _ => view.path_of(inode)?,
+        _ => view.short_path_of(inode)?,
     };
     match view.check_access(caller, &path.ok_or_else(missing)?, access.bits()) {
         // Its message has the path, which the caller may not know.

@@ -147,6 +147,21 @@ pub fn is_too_long(path: &str) -> bool {
             || components(path).nth(MAX_PATH_DEPTH).is_some())
 }
 
+/// Replaces the last directories of a path that is too long with the name `...`.
+pub(crate) fn shorten(path: &str) -> String {
+    let Some((parent, name)) = split(path).filter(|_| is_too_long(path)) else {
+        return path.to_owned();
+    };
+    let (mut short, end) = (String::new(), format!("/.../{name}"));
+    for directory in components(parent).take(MAX_PATH_DEPTH - 2) {
+        if short.len() + 1 + directory.len() + end.len() > MAX_PATH_LENGTH {
+            break;
+        }
+        short.extend(["/", directory]);
+    }
+    short + &end
+}
+
 fn too_long(op: &str) -> FsError {
     let limits = format!("Limit {MAX_PATH_LENGTH} characters, {MAX_PATH_DEPTH} levels.");
     FsError::new(ErrorKind::Io, format!("{op}Pathname too long.  {limits}"))

@@ -49,13 +49,29 @@ pub(crate) fn real_path<'p>(tree: &mut impl Tree, given: &'p str) -> Result<Cow<
 /// Returns the path of an inode; `None`: it is deleted, or has more than `depth` components.
 pub(crate) fn path_within(
     tree: &mut impl Tree,
+    id: u64,
+    depth: usize,
+) -> Result<Option<String>, RowsError> {
+    path_or(tree, id, depth, || None)
+}
+
+/// Returns the path of an inode, or its name below [`BY_ID`] if no client could send that path.
+pub(crate) fn short_path(tree: &mut impl Tree, id: u64) -> Result<Option<String>, RowsError> {
+    let by_id = || format!("{BY_ID}{id}");
+    let found = path_or(tree, id, MAX_PATH_DEPTH, || Some(by_id()))?;
+    Ok(found.map(|found| if path::is_too_long(&found) { by_id() } else { found }))
+}
+
+fn path_or(
+    tree: &mut impl Tree,
     mut id: u64,
     depth: usize,
+    too_deep: impl FnOnce() -> Option<String>,
 ) -> Result<Option<String>, RowsError> {
     let mut names = Vec::new();
     while id != ROOT {
         if names.len() == depth {
-            return Ok(None);
+            return Ok(too_deep());
         }
         let Some(inode) = tree.inode(id)? else { return Ok(None) };
         let entry = tree.dentry(inode.parent, inode.name.as_bytes())?;

@@ -260,7 +260,7 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
     /// # Errors
     /// If rows cannot be read.
     pub fn visible_path(&self, file: u64) -> Result<Option<String>, RowsError> {
-        let (live, tree) = (self.path_of(file)?, &mut Committed(self.rows));
+        let (live, tree) = (self.short_path_of(file)?, &mut Committed(self.rows));
         if live.is_some() || self.snapshot_counts()?.snapshots == 0 {
             return Ok(live);
         }

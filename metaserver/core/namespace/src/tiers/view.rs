@@ -58,7 +58,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             })?;
         }
         for id in ids {
-            match self.path_of(id)?.zip(self.rows.inode(id)?) {
+            match self.short_path_of(id)?.zip(self.rows.inode(id)?) {
                 Some((path, inode)) => trees.push((path, StoragePolicy::of(inode.storage_policy))),
                 None => count = count.saturating_sub(1),
             }

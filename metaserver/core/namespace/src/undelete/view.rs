@@ -20,6 +20,8 @@ const WINDOW: u64 = 256;
 const MAX_COST: u64 = 16 * 1024;
 /// Looking up an inode takes about as long as scanning so many rows.
 const LOOKUP_COST: u64 = 8;
+/// So many bytes of a path count as a scanned row.
+const PATH_BYTES: usize = 64;
 /// Limit of the checkpoints that are searched in a trash that was deleted as a whole.
 const MAX_CHECKPOINTS: usize = 1024;
 
@@ -88,6 +90,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
                 if !paths.is_empty() && (entries.len() >= limit.max(1) || cost >= MAX_COST) {
                     return Ok(KeptPage { entries, next: Some(id + 1) });
                 }
+                cost += (deletion.path.len() / PATH_BYTES) as u64;
                 for path in paths {
                     let levels = path::components(&path[deletion.path.len()..]).count() as u64;
                     cost += LOOKUP_COST * (1 + levels);

@@ -50,6 +50,15 @@ impl<R: Rows + ?Sized> View<'_, R> {
         }
     }
 
+    /// Like [`Self::path_of`], with bounded work and a bounded result. An inode whose path renames
+    /// have made too long is `/.reserved/.inodes/ID`. One that is too deep may be in a deleted tree.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn short_path_of(&self, inode: u64) -> Result<Option<String>, RowsError> {
+        reserved::short_path(&mut Committed(self.rows), inode)
+    }
+
     /// Translates a normal path below `/.reserved/raw` or `/.reserved/.inodes`. Others stay.
     ///
     /// # Errors

@@ -519,3 +519,34 @@ proptest! {
         prop_assert_eq!(fs.view().kept_totals().unwrap().usage, Usage::default());
     }
 }
+
+#[test]
+fn a_path_that_renames_have_lengthened_is_shortened_in_lists_errors_and_deletions() {
+    for format in [Format::V5, Format::V6] {
+        let mut fs =
+            Fs::formed(Some(format), Settings { undelete: retention(1), ..Settings::default() });
+        fs.must(put("/t/f", "kept"));
+        let (id, levels) = (fs.status("/t/f").unwrap().inode, format!("/{:255}", 0).repeat(30));
+        for _ in 0..8 {
+            fs.must(mkdirs(&format!("/u{levels}")));
+            fs.must(rename("/t", &format!("/u{levels}/t"), RenameMode::NoReplace));
+            fs.must(rename("/u", "/t", RenameMode::NoReplace));
+        }
+        let (by_id, real) =
+            (format!("/.reserved/.inodes/{id}"), fs.view().path_of(id).unwrap().unwrap());
+        assert_eq!(fs.view().visible_path(id).unwrap().unwrap(), by_id);
+        let error = fs.as_user("ann", delete(&by_id, false)).unwrap_err().message;
+        assert!(error.starts_with("Permission denied") && error.len() < real.len() / 2);
+
+        fs.must(delete(&by_id, false));
+        let path = fs.view().kept(1, None).unwrap().unwrap().path;
+        match format {
+            Format::V5 => assert_eq!(path, real),
+            _ => {
+                assert!(path.len() <= 8000 && real.starts_with(path.strip_suffix(".../f").unwrap()))
+            }
+        }
+        fs.must(undelete_to(1, "/back"));
+        assert_eq!(fs.content("/back"), b"kept");
+    }
+}

@@ -199,10 +199,12 @@ fn may_renew(server: &RpcServer, token: &TokenProto) -> bool {
     let Some(claim) = claim_of(token) else { return *token == TokenProto::default() };
     let Ok(_permit) = PATH_LOOKUPS.try_acquire() else { return false };
     // Only the active server has applied all renames.
-    let path = server
-        .backend
-        .leader_term()
-        .and_then(|_| server.backend.peek(|view| Ok(view.path_of(claim.extent.file)?))?);
+    let path = server.backend.leader_term().and_then(|_| {
+        server.backend.peek(|view| match claim.extent.file.snapshot {
+            Some(_) => Ok(view.path_of(claim.extent.file)?),
+            None => Ok(view.short_path_of(claim.extent.file.inode)?),
+        })?
+    });
     path.is_some_and(|path| server.signer.is_for_path(&claim, &path))
 }
 

@@ -56,7 +56,7 @@ pub(crate) fn open_files(at: Scope<'_, '_>) -> Result<Value, Failure> {
     check_superuser(at)?;
     let (ids, mut files) = (at.view.open_files(0)?, Vec::new());
     for &id in ids.iter().take(LIMIT) {
-        if let Some(path) = at.view.path_of(id)?
+        if let Some(path) = at.view.short_path_of(id)?
             && let Some(open) = at.view.file_end(id)?.and_then(|end| end.file.lease)
         {
             files.push(json!({"path": path, "detail": open.holder}));

@@ -2,7 +2,7 @@
 
 use crate::batch::{Actor, Batch};
 use crate::error::{ErrorKind, Failure, RowsError};
-use crate::features::RUNNING_TIME;
+use crate::features::{RUNNING_TIME, SHORT_KEPT_PATHS};
 use crate::inode::Inode;
 use crate::keys::{self, table};
 use crate::ops::fail;
@@ -44,7 +44,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             totals.last_retention_ms = totals.retention_ms(Some(actor.settings));
             totals.add(Delta::of(inode));
         })?;
-        let (path, user) = (path.to_owned(), actor.caller.user.clone());
+        // The path of an inode id can be far longer than the request.
+        let shortens = self.state.format.has(SHORT_KEPT_PATHS);
+        let path = if shortens { crate::path::shorten(path) } else { path.to_owned() };
+        let user = actor.caller.user.clone();
         let deletion = Deletion { inode: inode.id, path, user, time_ms: self.now(), cause };
         self.overlay.new_raw(&keys::deletion(totals.last_id), keys::encode(&deletion)?);
         self.overlay.edit(inode.id)?.parent = KEPT_PARENT;
