@@ -29,7 +29,7 @@ pub async fn post(
     let invalid = || AdminError::new(ErrorCode::BadRequest, "this is no command of a client");
     let op = relay::decode(&command).ok_or_else(invalid)?;
     let Op::Client(caller, mutation) = &op else { return Err(invalid()) };
-    let _permit = write_cost::admit(admin.server.load(), caller, mutation).await;
+    let _permit = write_cost::admit(&admin.server, caller, mutation).await;
     match admin.server.propose(op).await {
         Ok(Applied { index, reply }) => Ok((None, Json(Relayed { index, reply }))),
         // Only this code tells the caller that nothing was changed.

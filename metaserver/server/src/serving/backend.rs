@@ -164,7 +164,7 @@ impl RaftBackend {
         if !leads() {
             return None;
         }
-        Some(write_cost::admit(self.server.load(), caller, mutation).await).filter(|_| leads())
+        Some(write_cost::admit(&self.server, caller, mutation).await).filter(|_| leads())
     }
 
     async fn propose(&self, op: Op) -> Result<(), FsError> {

@@ -1,9 +1,10 @@
 //! Estimates what a write costs, before it enters Raft.
 
-use std::sync::Arc;
-
-use metafs_load::{Lane, Load, WritePermit};
+use metafs_load::{Lane, WritePermit};
+use metafs_namespace::path::{self, MAX_PATH_DEPTH};
 use metafs_namespace::{Caller, Mutation};
+
+use crate::state::ServerState;
 
 /// Bytes of content that cost as much as a small write.
 const BYTES_PER_WRITE: usize = 4 << 10;
@@ -11,28 +12,42 @@ const BYTES_PER_WRITE: usize = 4 << 10;
 const COMPONENTS_PER_WRITE: usize = 12;
 
 /// Waits until the user has room for the write.
-pub(crate) async fn admit(load: &Arc<Load>, caller: &Caller, mutation: &Mutation) -> WritePermit {
-    let (lane, extra) = estimate(mutation);
-    load.share(lane, &caller.user).admit_write(extra).await
+pub(crate) async fn admit(
+    server: &ServerState,
+    caller: &Caller,
+    mutation: &Mutation,
+) -> WritePermit {
+    let (lane, extra) = estimate(mutation, |path| levels(server, path));
+    server.load().share(lane, &caller.user).admit_write(extra).await
+}
+
+/// Counts the components of the real path. An inode id that is not in memory has the most.
+fn levels(server: &ServerState, given: &str) -> usize {
+    let count = |path: &str| path.bytes().filter(|byte| *byte == b'/').count();
+    if !path::is_reserved(given) {
+        return count(given);
+    }
+    let real =
+        server.node().and_then(|node| node.try_view(|view| view.real_path(given).ok())?.ok()?);
+    real.map_or(MAX_PATH_DEPTH, |real| count(&real))
 }
 
 /// Returns the lane of a write, and for how many further small writes it counts.
-fn estimate(mutation: &Mutation) -> (Lane, u32) {
-    let depth =
-        |path: &str| path.bytes().filter(|byte| *byte == b'/').count() / COMPONENTS_PER_WRITE;
-    let extra = match mutation {
+fn estimate(mutation: &Mutation, levels: impl Fn(&str) -> usize) -> (Lane, u32) {
+    let depth = |path: &String| levels(path) / COMPONENTS_PER_WRITE;
+    let own = match mutation {
         Mutation::RenewLease { .. } => return (Lane::Urgent, 0),
-        Mutation::PutFile { path, content, .. }
-        | Mutation::Complete { path, content, .. }
-        | Mutation::SetXAttr { path, value: content, .. } => {
-            depth(path) + content.len() / BYTES_PER_WRITE
+        Mutation::PutFile { content, .. } | Mutation::SetXAttr { value: content, .. } => {
+            content.len() / BYTES_PER_WRITE
         }
-        Mutation::Mkdirs { path, .. }
-        | Mutation::Create { path, .. }
-        | Mutation::Delete { path, .. } => depth(path),
-        Mutation::Rename { src, dst, .. } => depth(src) + depth(dst),
-        Mutation::Concat { sources, .. } => sources.len(),
+        Mutation::Complete { path, content, .. } => depth(path) + content.len() / BYTES_PER_WRITE,
+        Mutation::AddBlock { path, .. }
+        | Mutation::AbandonBlock { path, .. }
+        | Mutation::CompleteBlocks { path, .. }
+        | Mutation::SyncBlock { path, .. } => depth(path),
+        Mutation::Concat { target, sources } => depth(target) + sources.len(),
         _ => 0,
     };
+    let extra = own + mutation.paths().map(depth).sum::<usize>();
     (Lane::Calls, u32::try_from(extra).unwrap_or(u32::MAX))
 }

@@ -8,12 +8,18 @@ use crate::path::is_reserved;
 use crate::path::resolve::lookup_path;
 use crate::rows::Rows;
 
+/// A longer path may have hundreds of levels, and so may that of an inode id.
+const MAX_SHORT_PATH: usize = 512;
+
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Whether `command` reads and changes only a few small rows, if it is applied next.
     pub fn is_short(&mut self, command: &Command) -> bool {
         let (Op::Client(_, mutation) | Op::AtMostOnce(_, _, mutation)) = &command.op else {
             return matches!(command.op, Op::RecordAccess { .. });
         };
+        if mutation.paths().any(|path| path.len() > MAX_SHORT_PATH || is_reserved(path)) {
+            return false;
+        }
         match mutation {
             Mutation::Mkdirs { .. }
             | Mutation::AddBlock { .. }
@@ -35,9 +41,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// The checksum needs all rows that a command removes, so it reads them.
     fn removes_little(&mut self, path: &str) -> bool {
-        !is_reserved(path)
-            && lookup_path(self, path)
-                .is_ok_and(|found| found.target().is_none_or(|inode| is_small(inode)))
+        lookup_path(self, path)
+            .is_ok_and(|found| found.target().is_none_or(|inode| is_small(inode)))
     }
 }
 

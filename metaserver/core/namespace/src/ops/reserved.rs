@@ -65,6 +65,11 @@ macro_rules! paths {
 }
 
 impl Mutation {
+    /// The paths that may name an inode by its id.
+    pub fn paths(&self) -> impl Iterator<Item = &String> {
+        paths!(self)
+    }
+
     #[inline]
     pub(crate) fn has_reserved_path(&self) -> bool {
         paths!(self).any(|path| is_reserved(path)) || self.reserved_path_of_concat().is_some()
