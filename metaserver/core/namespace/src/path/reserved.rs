@@ -31,12 +31,16 @@ pub(crate) fn real_path<'p>(tree: &mut impl Tree, given: &'p str) -> Result<Cow<
     let Some(by_id) = given.strip_prefix(BY_ID) else { return Ok(Cow::Borrowed(given)) };
     let (id, rest) = by_id.split_once('/').unwrap_or((by_id, ""));
     // Renames can create trees of any depth, and each level costs two lookups.
+    let mut cause = String::new();
     let found = match id.parse::<u64>() {
-        Ok(id) => path_within(tree, id, MAX_PATH_DEPTH)?,
+        Ok(id) => path_or(tree, id, MAX_PATH_DEPTH, || {
+            cause = format!(" (it is too deep: the limit is {MAX_PATH_DEPTH} levels)");
+            None
+        })?,
         Err(_) => None,
     };
     let Some(found) = found else {
-        let message = format!("File for given inode path does not exist: {given}");
+        let message = format!("File for given inode path does not exist: {given}{cause}");
         return Err(FsError::new(ErrorKind::FileNotFound, message).into());
     };
     Ok(Cow::Owned(match rest {
