@@ -68,6 +68,12 @@ suites:
       cargo_test --test=rpc --test=webhdfs --test=replica --test=metactl
       --test=convert --test=client --test=http --test=authentication --test=probe --test=rules
       --test=samples --test=release_0_2_0 --test=release_0_3_0 -- "$@"
+  - name: extremes
+    about: the cost of every method and route on extreme trees
+    tier: local
+    lane: crates
+    needs: [programs]
+    run: cargo_test --test=extremes -- "$@"
   - name: namespace
     about: the rules of the namespace
     tier: local

@@ -15,14 +15,16 @@ use metafs_frontend::groups::GroupSource;
 use metafs_frontend::security::{Keyring, Security, housekeeping};
 use metafs_frontend::{
     Backend, CommittedView, Freshness, HaError, HaService, Reach, Role, SafeMode, Space,
+    client_error,
 };
 use metafs_namespace::blocks::{Block, BlockPool, LAST_RESERVED_BLOCK, LAST_RESERVED_STAMP};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::events::log::{EventPage, PageReader, Recorder, Tail};
+use metafs_namespace::subtree::{SubtreeVerdict, check_subtree};
 use metafs_namespace::tokens::TokenOp;
 use metafs_namespace::{
-    Batch, CallId, Caller, Command, ErrorKind, Failure, Format, FsError, MemoryRows, Mutation, Op,
-    Reply, Restrictions, Rows, RowsError, Settings, View,
+    Batch, CallId, Caller, Command, ErrorKind, Failure, Format, FsError, MemoryRows, MeteredRows,
+    Mutation, Op, Reply, Restrictions, Rows, RowsError, Settings, View,
 };
 use parking_lot::{Mutex, RwLock};
 
@@ -38,6 +40,7 @@ pub struct MemoryBackend {
     applied: AtomicU64,
     state_id_base: AtomicU64,
     queries: AtomicU64,
+    used_rows: AtomicU64,
     /// Locked for writing while queries are paused.
     query_pause: tokio::sync::RwLock<()>,
     /// See [`Self::hold_next_query`].
@@ -77,6 +80,39 @@ impl MemoryBackend {
     /// Returns a copy of the rows for a block manager.
     pub fn copy_of_rows(&self) -> MemoryRows {
         self.rows.read().clone()
+    }
+
+    /// Returns to a result of [`Self::copy_of_rows`].
+    pub fn set_rows(&self, rows: MemoryRows) {
+        *self.rows.write() = rows;
+    }
+
+    /// Returns the number of rows that queries and commands have read or written so far.
+    pub fn used_rows(&self) -> u64 {
+        self.used_rows.load(Ordering::SeqCst)
+    }
+
+    fn metered<T>(&self, rows: &MemoryRows, read: impl FnOnce(&dyn Rows) -> T) -> T {
+        let rows = MeteredRows::new(rows, usize::MAX);
+        let result = read(&rows);
+        self.used_rows.fetch_add(rows.cost() as u64, Ordering::SeqCst);
+        result
+    }
+
+    /// Takes the leader's steps of [`metafs_namespace::subtree`].
+    fn remove_subtree(
+        &self,
+        path: &str,
+        remove: impl Fn(Option<u64>) -> Op,
+    ) -> Result<Reply, FsError> {
+        let mut reply = self.apply(remove(None))?;
+        while let Reply::SubtreeCheckRequired { check: Some(id) } = reply {
+            let verdict =
+                self.metered(&self.rows.read(), |rows| check_subtree(rows, id, path, &mut || true));
+            let is_allowed = verdict.map_err(client_error)? == SubtreeVerdict::Allowed;
+            reply = self.apply(remove(is_allowed.then_some(id)))?;
+        }
+        Ok(reply)
     }
 
     /// Moves the cluster time ahead.
@@ -126,13 +162,14 @@ impl MemoryBackend {
         let mut rows = self.rows.write();
         let mut events = Recorder::new(&self.events.read());
         let (index, is_load) = (self.applied.load(Ordering::SeqCst) + 1, op.is_bulk_load());
-        let (result, changes) = {
-            let mut batch = Batch::new(&*rows).map_err(storage_error)?;
+        let (result, changes) = self.metered(&rows, |rows| {
+            let mut batch = Batch::new(rows).map_err(storage_error)?;
             let result = batch.apply(&Command { time_ms, op }).map_err(storage_error)?;
             events.record(&mut batch, index, is_load && result.is_ok()).map_err(storage_error)?;
             self.state_id_base.store(batch.state_id_base(), Ordering::SeqCst);
-            (result, batch.finish().map_err(storage_error)?)
-        };
+            batch.finish().map(|changes| (result, changes)).map_err(storage_error)
+        })?;
+        self.used_rows.fetch_add(changes.rows.iter().count() as u64, Ordering::SeqCst);
         rows.apply(changes);
         self.events.write().add(&events);
         self.applied.fetch_add(1, Ordering::SeqCst);
@@ -201,7 +238,7 @@ impl Backend for MemoryBackend {
         } else if self.disk.lock().is_some() {
             return None;
         }
-        Some(View::new(&*self.rows.read() as &dyn Rows).map(|view| read(&view)))
+        Some(self.metered(&self.rows.read(), |rows| View::new(rows).map(|view| read(&view))))
     }
 
     async fn mutate(
@@ -211,9 +248,19 @@ impl Backend for MemoryBackend {
         call: Option<CallId>,
     ) -> Result<Reply, FsError> {
         self.check("WRITE", Freshness::Linearizable)?;
-        self.apply(match call {
-            Some(call) => Op::AtMostOnce(call, caller, mutation),
-            None => Op::Client(caller, mutation),
+        let reply = self.apply(match call {
+            Some(call) => Op::AtMostOnce(call, caller.clone(), mutation.clone()),
+            None => Op::Client(caller.clone(), mutation.clone()),
+        })?;
+        let (Reply::SubtreeCheckRequired { .. }, Some(path)) = (&reply, mutation.paths().next())
+        else {
+            return Ok(reply);
+        };
+        self.remove_subtree(path, |check| Op::RemoveSubtree {
+            check,
+            call,
+            caller: caller.clone(),
+            mutation: mutation.clone(),
         })
     }
 
