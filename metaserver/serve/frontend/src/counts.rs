@@ -2,8 +2,10 @@
 
 use metafs_namespace::reply::ContentSummary;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, ListCheck};
+use metafs_ports::Client;
 
 use crate::backend::{Backend, CommittedView, Freshness};
+use crate::held_memory::hold_memory;
 
 /// Entries that one query reads. Commands are applied between the queries.
 const STEP: usize = 1000;
@@ -19,6 +21,7 @@ const LIMIT: usize = 1_000_000;
 /// The error of `count`; Standby or Retriable.
 pub async fn query(
     backend: &dyn Backend,
+    client: &Client,
     freshness: Freshness,
     caller: &Caller,
     path: &str,
@@ -31,6 +34,10 @@ pub async fn query(
     Box::pin(async {
         let mut check = ListCheck::default();
         while check.cost < LIMIT {
+            let _memory = hold_memory(client, check.size())?;
+            if check.cost > 0 {
+                tokio::task::yield_now().await;
+            }
             let step = |view: &CommittedView<'_>| {
                 let mut next = check.clone();
                 let is_complete = view.check_listable(caller, path, &mut next, STEP)?;
@@ -41,7 +48,6 @@ pub async fn query(
                 return Ok(summary);
             }
             check = next;
-            tokio::task::yield_now().await;
         }
         Err(too_long(caller, path))
     })

@@ -22,6 +22,7 @@ mod favored;
 pub mod file_end;
 pub mod groups;
 mod ha;
+mod held_memory;
 mod host_names;
 pub mod lost_blocks;
 pub mod new_file;
@@ -40,6 +41,7 @@ pub use datanodes::{
 };
 pub use favored::FavoredNodes;
 pub use ha::{HaError, HaService};
+pub use held_memory::hold_memory;
 pub use host_names::HostNames;
 pub use metafs_types::{Role, SafeMode};
 pub use security::Security;

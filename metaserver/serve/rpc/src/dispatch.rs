@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use metafs_auth::audit;
+use metafs_frontend::hold_memory;
 use metafs_load::usage::Operation;
 use metafs_load::{Share, cost};
 use metafs_namespace::{Caller, ErrorKind};
@@ -18,6 +19,9 @@ use crate::proto::common::{RequestHeaderProto, RpcRequestHeaderProto};
 use crate::protocols::Protocol;
 use crate::server::RpcServer;
 use crate::{access, caller_context, go_client, wire};
+
+/// A response of up to so many bytes is sent even if the memory for requests is exhausted.
+const MAX_UNCOUNTED: usize = 16 << 10;
 
 /// A call that has arrived.
 pub(crate) struct Request {
@@ -48,12 +52,19 @@ pub(crate) struct Origin {
 /// Answers a request, and counts its cost. It must be polled in the turns of the origin's share.
 pub(crate) async fn answer(request: Request, origin: &Arc<Origin>) -> Response {
     let (share, origin) = (&origin.share, Arc::clone(origin));
+    let connection = tokio::task::try_id();
     let call = Box::pin(async move {
         let Origin { server, context, client, share, is_wrapped } = &*origin;
         let (method, result) = run(server, context, client, share, &request, *is_wrapped).await;
-        (request, method, result)
+        // After a read of the disk, the response waits in a task of its own for the next turn.
+        let bytes = result.as_ref().map_or(0, Vec::len);
+        let waits = bytes > MAX_UNCOUNTED && tokio::task::try_id() != connection;
+        match hold_memory(client, if waits { bytes } else { 0 }) {
+            Ok(held) => (request, method, result, held),
+            Err(busy) => (request, method, Err(busy.into()), None),
+        }
     });
-    let ((request, method, result), total) = share.run_beside_others(call).await;
+    let ((request, method, result, _held), total) = share.run_beside_others(call).await;
     let job = request.header.caller_context.as_deref().and_then(caller_context::job);
     share.count(Operation::new(method.name, method.audit), job.as_deref(), total);
     Response { header: request.header, memory: request.memory, result }

@@ -143,7 +143,7 @@ impl WebHdfsServer {
         request.extensions_mut().insert(visitor.map_err(|error| {
             FsError::new(error.kind.unwrap_or(ErrorKind::AccessControl), error.message)
         }));
-        let page = pin!(self.pages.respond(request));
+        let page = pin!(self.pages.respond(request, origin.client));
         let Some(share) = share else { return page.await };
         let (response, cost) = share.run(page).await;
         share.count(Operation::new("webPage", None), None, cost);

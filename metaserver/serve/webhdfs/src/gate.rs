@@ -51,7 +51,7 @@ impl WebHdfsServer {
         let route = Route::of(request.method(), request.uri().path());
         if route == Route::Public {
             // It has no visitor, so it could not read or change a file in any case.
-            return self.pages.respond(request).await;
+            return self.pages.respond(request, origin.client).await;
         }
         let (head, body) = request.into_parts();
         let mut body = Some(body);

@@ -150,6 +150,11 @@ impl StreamedListing {
             }
             length = json.len();
             drop(page);
+            if !reservation.try_resize(length.min(reservation.total())) {
+                // Its names are longer. It is read again when there is memory for them.
+                next = Some(start);
+                continue;
+            }
             slot.send(Ok(with_reservation(json.into(), reservation)));
             // Each page gets a turn of its own.
             tokio::task::yield_now().await;

@@ -6,13 +6,16 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Html;
 use axum::routing::get;
-use http::{Request, Response, StatusCode};
+use http::{Method, Request, Response, StatusCode};
 use hyper::body::Incoming;
 use metafs_frontend::Backend;
+use metafs_ports::Client;
 use metafs_types::markup::escape;
 use tower::ServiceExt;
 
-use crate::body::Body;
+use crate::body::{Body, reserve};
+use crate::dispatch::error_response;
+use crate::error::WebHdfsError;
 
 pub(crate) struct Pages {
     pub(crate) router: Router,
@@ -27,11 +30,24 @@ pub(crate) fn plain(backend: Arc<dyn Backend>) -> Router {
 }
 
 impl Pages {
-    pub(crate) async fn respond(&self, request: Request<Incoming>) -> Response<Body> {
-        let request = request.map(axum::body::Body::new);
-        match self.router.clone().oneshot(request).await {
-            Ok(response) => response.map(Body::Page),
-            Err(never) => match never {},
+    pub(crate) async fn respond(
+        &self,
+        request: Request<Incoming>,
+        client: &Client,
+    ) -> Response<Body> {
+        // The web page reserves the memory of its answers itself.
+        let is_report =
+            request.method() == Method::GET && matches!(request.uri().path(), "/jmx" | "/conf");
+        let Ok(response) = self.router.clone().oneshot(request.map(axum::body::Body::new)).await;
+        if !is_report {
+            return response.map(Body::Page);
+        }
+        let (head, body) = response.into_parts();
+        let bytes = axum::body::to_bytes(body, usize::MAX).await;
+        let bytes = bytes.map_err(|error| WebHdfsError::io(error.to_string()));
+        match bytes.and_then(|bytes| reserve(bytes, client)) {
+            Ok(bytes) => Response::from_parts(head, Body::full(bytes)),
+            Err(error) => error_response(&error),
         }
     }
 }

@@ -149,6 +149,7 @@ async fn summary(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let Call { caller, path, .. } = call;
     let totals = counts::query(
         call.backend(),
+        call.client,
         Freshness::Linearizable,
         caller,
         path,
@@ -161,6 +162,7 @@ async fn quota_usage(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
     let Call { caller, path, .. } = call;
     let totals = counts::query(
         call.backend(),
+        call.client,
         Freshness::Linearizable,
         caller,
         path,
@@ -243,6 +245,7 @@ async fn trash_roots(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         if !reservation.try_resize(roots.len() * TRASH_ROOT_MEMORY) {
             return Err(WebHdfsError::no_memory());
         }
+        tokio::task::yield_now().await;
     }
     Ok(Outcome::json(json::trash_roots(&roots)))
 }

@@ -34,6 +34,16 @@ pub struct ListCheck {
     pub cost: usize,
 }
 
+impl ListCheck {
+    /// Approximate bytes of memory.
+    pub fn size(&self) -> usize {
+        let size = |level: &Level| {
+            size_of::<Level>() + level.name.len() + level.last.len() + 8 * level.pending.len()
+        };
+        self.levels.iter().map(size).sum()
+    }
+}
+
 #[derive(Clone, Debug)]
 struct Level {
     directory: u64,

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_frontend::CommittedView;
+use metafs_frontend::{CommittedView, hold_memory};
 use metafs_namespace::{Failure, path};
 
 use crate::call::{Call, CallResult, decode, encode};
@@ -14,6 +14,8 @@ use crate::proto::hdfs::{
 
 /// Number of files that one query describes. The state machine applies no commands meanwhile.
 const STEP: usize = 256;
+/// A query ends when it has built paths of so many bytes, and a page when it has that many.
+const PATH_BYTES: usize = 256 << 10;
 
 /// Returns the next files at or below a path, in the order of their inode ids.
 ///
@@ -27,21 +29,25 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         types.is_empty() || types.contains(&i32::from(OpenFilesTypeProto::AllOpenFiles));
     let (after, limit) = (u64::try_from(id).unwrap_or(0), call.server.limits.list_page);
     let ids = call.read_active(|view, _| Ok(view.open_files(after)?)).await?;
-    let mut entries = Vec::new();
-    for step in ids.chunks(STEP) {
-        let found = call.read_active(|view, _| describe(view, step, &top)).await?;
+    let _memory = hold_memory(call.client, size_of_val(&ids[..]))?;
+    let (mut entries, mut rest, mut bytes, mut has_more) = (Vec::new(), &ids[..], 0, false);
+    while !rest.is_empty() && !has_more {
+        let (found, count) = call.read_active(|view, _| describe(view, rest, &top)).await?;
+        rest = &rest[count..];
+        let new: usize = found.iter().map(|entry| entry.path.len()).sum();
+        let _paths = hold_memory(call.client, bytes + new)?;
         for entry in found {
             if wants_all || holds_up_leaving(call, entry.id.cast_unsigned()).await? {
+                has_more = entries.len() >= limit || bytes >= PATH_BYTES;
+                if has_more {
+                    break;
+                }
+                bytes += entry.path.len();
                 entries.push(entry);
             }
         }
-        if entries.len() > limit {
-            break;
-        }
         tokio::task::yield_now().await;
     }
-    let has_more = entries.len() > limit;
-    entries.truncate(limit);
     encode(&ListOpenFilesResponseProto { entries, has_more, types })
 }
 
@@ -56,16 +62,22 @@ async fn holds_up_leaving(call: &Call<'_>, id: u64) -> Result<bool, RpcError> {
     Ok(file.blocks.iter().any(|(_, block)| datanodes.holds_up_leaving(block, own, default, now)))
 }
 
-/// Describes those of the files that are still open, and are at or below `top`.
+/// Describes those of the first files that are still open, and are at or below `top`. Also returns
+/// how many it has examined.
 fn describe(
     view: &CommittedView<'_>,
     ids: &[u64],
     top: &str,
-) -> Result<Vec<OpenFilesBatchResponseProto>, Failure> {
-    let mut entries = Vec::new();
-    for &id in ids {
-        if let Some(found) = view.path_of(id)?
-            && path::starts_with(&found, top)
+) -> Result<(Vec<OpenFilesBatchResponseProto>, usize), Failure> {
+    let (mut entries, mut count, mut bytes) = (Vec::new(), 0, 0);
+    while count < STEP
+        && bytes < PATH_BYTES
+        && let Some(&id) = ids.get(count)
+    {
+        count += 1;
+        let Some(found) = view.path_of(id)? else { continue };
+        bytes += found.len();
+        if path::starts_with(&found, top)
             && let Some(open) = view.file_end(id)?.and_then(|end| end.file.lease)
         {
             entries.push(OpenFilesBatchResponseProto {
@@ -76,5 +88,5 @@ fn describe(
             });
         }
     }
-    Ok(entries)
+    Ok((entries, count))
 }

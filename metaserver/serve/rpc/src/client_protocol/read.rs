@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use futures::future::Either;
-use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding, snapshots};
+use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding, hold_memory, snapshots};
 use metafs_namespace::blocks::FileBlocks;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
@@ -317,7 +317,7 @@ fn list_several(
                 let DirectoryListingProto { partial_listing, remaining_entries } =
                     entries(view, page, locator, left)?;
                 let blocks = located(&partial_listing).flat_map(|file| &file.blocks);
-                let replicas: usize = blocks.map(|block| block.locs.len()).sum();
+                let replicas: usize = blocks.map(|block| block.locs.len().max(1)).sum();
                 left = left.saturating_sub(partial_listing.len().max(replicas));
                 let last = partial_listing.last().map(|entry| entry.path.clone());
                 response.listings.push(BatchedDirectoryListingProto {
@@ -385,6 +385,7 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
         }
     };
     if call.settings()?.access_time_precision_ms.is_some() {
+        let _memory = hold_memory(call.client, response.len())?;
         call.backend().record_access(&call.context.identity.user, &src).await;
     }
     Ok(response)
@@ -395,11 +396,15 @@ pub(super) async fn content_summary(call: &mut Call<'_>, request: &[u8]) -> Call
     let src = path::normalize(src)?;
     call.set_audit_path(&src);
     let freshness = Freshness::AtLeast(call.header.state_id);
-    let summary =
-        counts::query(call.backend(), freshness, &*call.caller()?, &src, |view, caller, path| {
-            view.content_summary(caller, path)
-        })
-        .await?;
+    let summary = counts::query(
+        call.backend(),
+        call.client,
+        freshness,
+        &*call.caller()?,
+        &src,
+        |view, caller, path| view.content_summary(caller, path),
+    )
+    .await?;
     encode(&GetContentSummaryResponseProto { summary: convert::content_summary(&summary) })
 }
 
@@ -410,6 +415,7 @@ pub(super) async fn quota_usage(call: &mut Call<'_>, request: &[u8]) -> CallResu
     call.set_audit_path(&src);
     let summary = counts::query(
         call.backend(),
+        call.client,
         Freshness::Linearizable,
         &*call.caller()?,
         &src,

@@ -3,6 +3,7 @@
 use std::mem;
 use std::time::Instant;
 
+use metafs_frontend::hold_memory;
 use metafs_frontend::replicas::BlockAccess;
 use metafs_hadoop_client::token::{Grant, Mode};
 use metafs_namespace::blocks::Target;
@@ -14,12 +15,18 @@ use crate::proto::hdfs::{DatanodeInfoProto, LocatedBlocksProto};
 
 /// Number of blocks that get their tokens before other calls run.
 const SLICE: usize = 256;
+/// Approximate bytes of a block with its token, and of each of its locations.
+const PART_BYTES: usize = 512;
 
 /// Adds tokens to the blocks of a file. The permission to read it must have been checked.
 pub(super) async fn grant(call: &Call<'_>, file: &mut LocatedBlocksProto) -> Result<(), RpcError> {
     if file.last_block.is_none() {
         return Ok(());
     }
+    let may_wait = file.blocks.len() + 1 >= SLICE || !file.is_last_block_complete;
+    let parts =
+        if may_wait { file.blocks.iter().map(|block| 1 + block.locs.len()).sum() } else { 0_usize };
+    let _memory = hold_memory(call.client, parts * PART_BYTES)?;
     let access = BlockAccess::of(call.backend())?;
     for (index, block) in file.blocks.iter_mut().chain(&mut file.last_block).enumerate() {
         block.block_token = access.sign(Grant {

@@ -425,6 +425,9 @@ where
         match result {
             _ if self.discard_responses => {}
             Ok(body) if !self.can_buffer(body.len()) => self.send_error(header, &RpcError::busy()),
+            Err(error) if !self.can_buffer(error.message.len()) => {
+                self.send_error(header, &RpcError::busy());
+            }
             result => self.send(header, result.as_deref()),
         }
         self.transport.output.queued_bytes() < self.write_threshold()

@@ -2,6 +2,7 @@
 
 mod authentication;
 mod callers;
+mod memory;
 mod names;
 mod wrapping;
 
