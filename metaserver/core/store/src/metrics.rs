@@ -58,6 +58,16 @@ impl Collector for StoreMetrics {
                 "Time that reads of rows have waited for files",
                 misses.time().as_secs_f64(),
             ),
+            (
+                "metafs_retry_cache_hits",
+                "Repeated calls that got the reply of their first attempt",
+                self.0.retry_cache_hits.get() as f64,
+            ),
+            (
+                "metafs_retry_cache_updates",
+                "Replies that were added to the retry cache",
+                self.0.retry_cache_updates.get() as f64,
+            ),
         ] {
             let total = ConstCounter::new(value);
             total.encode(encoder.encode_descriptor(name, help, None, total.metric_type())?)?;

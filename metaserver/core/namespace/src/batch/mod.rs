@@ -32,7 +32,7 @@ use crate::permission::principal::check_name;
 use crate::reply::Reply;
 use crate::restrictions::Action;
 use crate::rows::changes::RowChange;
-use crate::rows::{Changes, Rows};
+use crate::rows::{Changes, RetryCacheUse, Rows};
 use crate::settings::{BackupMode, Settings};
 use crate::state::State;
 use crate::subtree::MAX_ENTRIES_IN_APPLY;
@@ -56,6 +56,7 @@ pub struct Batch<'a, R: Rows + ?Sized> {
     /// Set if a command recorded how far the backup is complete.
     pub(crate) backed_up_index: Option<u64>,
     pub(crate) block_changes: BlockChanges,
+    retry_cache_use: RetryCacheUse,
     /// The blocks that the current command has removed, and that snapshots may need.
     pub(crate) removed_blocks: BTreeMap<u64, FileBlock>,
     /// Those of the current command.
@@ -148,6 +149,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             in_format_1: false,
             backed_up_index: None,
             block_changes: BlockChanges::default(),
+            retry_cache_use: RetryCacheUse::default(),
             removed_blocks: BTreeMap::new(),
             events: Vec::new(),
             accounts: BTreeMap::new(),
@@ -295,6 +297,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
         self.state.backup_checksum = self.state.backup_checksum.wrapping_add(checksum.backup);
         changes.backed_up_index = self.backed_up_index;
         changes.blocks = self.block_changes;
+        changes.retry_cache = self.retry_cache_use;
         if self.state != self.committed {
             let value = keys::encode(&self.state)?;
             changes.rows.push(RowChange {

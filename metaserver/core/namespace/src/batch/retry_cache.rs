@@ -41,6 +41,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         mutation: &Mutation,
     ) -> Result<Reply, Failure> {
         if let Some(reply) = self.cached_reply(call)? {
+            self.retry_cache_use.hits += 1;
             return Ok(reply);
         }
         let reply = self.apply_mutation(caller, mutation)?;
@@ -73,6 +74,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
         }
         self.state.retry_cache.replies += 1;
+        self.retry_cache_use.updates += 1;
         let key = keys::retry(self.state.retry_cache.current, call);
         self.overlay.new_raw(&key, keys::encode(reply)?);
         Ok(())

@@ -159,6 +159,14 @@ pub struct Changes {
     /// The backup is complete up to this log index, so the change log may forget earlier changes.
     pub backed_up_index: Option<u64>,
     pub blocks: BlockChanges,
+    pub retry_cache: RetryCacheUse,
+}
+
+/// How a batch has used the retry cache, for metrics.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RetryCacheUse {
+    pub hits: u64,
+    pub updates: u64,
 }
 
 /// Reads a row and decodes it.

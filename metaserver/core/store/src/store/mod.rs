@@ -32,6 +32,7 @@ use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::state::State;
 use metafs_namespace::{Restrictions, RowsError, Settings};
 use parking_lot::{Mutex, MutexGuard, RwLock};
+use prometheus_client::metrics::counter::Counter;
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{FlushOptions, Options};
 
@@ -59,6 +60,8 @@ pub struct Store {
     block_changes: Mutex<BlockChanges>,
     damage: Arc<Damage>,
     pub(crate) misses: Misses,
+    pub(crate) retry_cache_hits: Counter,
+    pub(crate) retry_cache_updates: Counter,
     checks: Mutex<read_ahead::Checks>,
     reclaimer: Reclaimer,
     warming: warm::Warming,
@@ -144,6 +147,8 @@ impl Store {
             block_changes: Mutex::default(),
             damage,
             misses: Misses::default(),
+            retry_cache_hits: Counter::default(),
+            retry_cache_updates: Counter::default(),
             checks: Mutex::default(),
             reclaimer: Reclaimer::default(),
             warming: warm::Warming::default(),
@@ -234,6 +239,8 @@ impl Store {
         self.note_wait(rows.rows.stored.waited(), outcomes.len());
         drop(rows);
         let blocks = std::mem::take(&mut changes.blocks);
+        self.retry_cache_hits.inc_by(changes.retry_cache.hits);
+        self.retry_cache_updates.inc_by(changes.retry_cache.updates);
         drop(applied);
         if let Some(state) = &changes.state {
             mark_volume(&self.volume, state)?;
