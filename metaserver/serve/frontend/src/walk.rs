@@ -97,8 +97,8 @@ impl Step {
     }
 }
 
-/// The top of a walk has an empty name.
-fn push_name(path: &mut String, name: &str) {
+/// Like [`path::join`], without a copy. The top of a walk has an empty name, which adds nothing.
+pub fn push_name(path: &mut String, name: &str) {
     if !name.is_empty() && path != "/" {
         path.push('/');
     }

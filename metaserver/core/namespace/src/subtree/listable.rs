@@ -35,6 +35,11 @@ pub struct ListCheck {
 }
 
 impl ListCheck {
+    /// The ids of the directories from the top to the place where the check has stopped.
+    pub fn way(&self) -> impl Iterator<Item = u64> {
+        self.levels.iter().map(|level| level.directory)
+    }
+
     /// Approximate bytes of memory.
     pub fn size(&self) -> usize {
         let size = |level: &Level| {

@@ -1,5 +1,6 @@
 //! Describes a file or a directory, with the totals of all that is below it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use metafs_namespace::inode::{self, Inode};
@@ -81,6 +82,9 @@ impl Entry {
     }
 }
 
+/// The directories whose totals an earlier check of the request has found to be hidden.
+pub(crate) type Hidden = BTreeSet<u64>;
+
 impl Usage {
     /// Returns what `getContentSummary` tells the caller, so that the page reveals no more.
     pub fn of(at: Scope<'_, '_>) -> Result<Option<Self>, Failure> {
@@ -97,7 +101,10 @@ impl Usage {
             chain => chain?,
         };
         *cost += chain.len();
-        chain.pop().flatten().map_or(Ok(None), |inode| Self::checked(at, &inode, budget, cost))
+        chain
+            .pop()
+            .flatten()
+            .map_or(Ok(None), |inode| Self::checked(at, &inode, budget, cost, &mut Hidden::new()))
     }
 
     fn checked(
@@ -105,18 +112,26 @@ impl Usage {
         inode: &Arc<Inode>,
         budget: usize,
         cost: &mut usize,
+        hidden: &mut Hidden,
     ) -> Result<Option<Self>, Failure> {
         // `.snapshot` and the like have no totals.
         if inode.id == 0 {
             return Ok(None);
         }
         if at.is_secure {
+            if hidden.contains(&inode.id) {
+                return Ok(None);
+            }
             let mut check = ListCheck::default();
             let result = at.view.check_listable_in(at.caller, (at.path, inode), &mut check, budget);
             *cost += check.cost;
             match result {
                 Ok(true) => {}
-                Ok(false) | Err(Failure::Fs(_)) => return Ok(None),
+                Ok(false) => return Ok(None),
+                Err(Failure::Fs(_)) => {
+                    hidden.extend(check.way());
+                    return Ok(None);
+                }
                 Err(failure) => return Err(failure),
             }
         }
@@ -148,8 +163,27 @@ impl Usage {
             return Ok(Some(Self { bytes, space, files: 1, ..Self::default() }));
         }
         let path = &path::join(at.path, &child.name);
-        *cost += 1 + path.len() / PATH_BYTES;
-        Self::checked(Scope { path, ..at }, child, CHILD_CHECK, cost)
+        Self::of_found(Scope { path, ..at }, child, cost, &mut Hidden::new())
+    }
+
+    /// The same for a directory that a search has found at the path.
+    pub fn of_found(
+        at: Scope<'_, '_>,
+        inode: &Arc<Inode>,
+        cost: &mut usize,
+        hidden: &mut Hidden,
+    ) -> Result<Option<Self>, Failure> {
+        *cost += 1 + at.path.len() / PATH_BYTES;
+        Self::checked(at, inode, CHILD_CHECK, cost, hidden)
+    }
+
+    /// Like [`Self::of`], for the start of a search.
+    pub fn of_top(
+        at: Scope<'_, '_>,
+        inode: &Arc<Inode>,
+        hidden: &mut Hidden,
+    ) -> Result<Option<Self>, Failure> {
+        Self::checked(at, inode, OWN_CHECK, &mut 0, hidden)
     }
 
     /// The same for a directory that is one row of a list.

@@ -11,11 +11,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use metafs_frontend::walk::push_name;
 use metafs_namespace::inode::Inode;
 use metafs_namespace::{Failure, path};
 use serde::Serialize;
 
-use super::entry::{Amount, Usage};
+use super::entry::{Amount, Hidden, Usage};
 use super::listing::BATCH;
 use super::reader::Scope;
 use crate::error::missing;
@@ -118,6 +119,7 @@ struct Search {
     /// Directories with subdirectories, by their number of files and their path.
     waiting: BTreeMap<(u64, String), Directory>,
     cost: usize,
+    hidden: Hidden,
 }
 
 impl Search {
@@ -146,9 +148,10 @@ impl Search {
         at: Scope<'_, '_>,
         inode: &Arc<Inode>,
     ) -> Result<Option<Directory>, Failure> {
-        let usage = Usage::of_child(at, inode, &mut self.cost)?;
+        let usage = Usage::of_found(at, inode, &mut self.cost, &mut self.hidden)?;
         let may_list = usage.is_some()
-            || Usage::of_child(Scope { is_secure: false, ..at }, inode, &mut 0)?.is_some();
+            || Usage::of_found(Scope { is_secure: false, ..at }, inode, &mut 0, &mut self.hidden)?
+                .is_some();
         Ok(may_list.then(|| Directory::new(inode, usage, Place::Below)))
     }
 
@@ -156,6 +159,7 @@ impl Search {
     fn visit(
         &mut self,
         at: Scope<'_, '_>,
+        mut path: String,
         Directory { inode: directory, usage, is_checked, place }: Directory,
         limit: usize,
     ) -> Result<(), Failure> {
@@ -164,8 +168,10 @@ impl Search {
         let (mut unseen, mut explained, mut last) = (live.directories - 1, 0, String::new());
         let (may_be_table, mut is_table) =
             (place == Place::Below && has_small_files(&usage), false);
+        // The last subdirectory takes the path over, so that a chain of them copies nothing.
+        let (length, mut newest) = (path.len(), None::<Directory>);
         while unseen > 0 && self.cost < limit {
-            let page = at.view.page_in(at.caller, (at.path, &directory), &last, BATCH)?;
+            let page = at.view.page_in(at.caller, (path.as_str(), &directory), &last, BATCH)?;
             self.cost += page.entries().len() + 1;
             for inode in page.inodes() {
                 let name = inode.name.as_str();
@@ -174,23 +180,33 @@ impl Search {
                 }
                 name.clone_into(&mut last);
                 unseen = unseen.saturating_sub(inode.usage().directories);
-                if inode.is_directory()
-                    && let Some(below) = self.child(at, inode)?
-                {
+                if !inode.is_directory() {
+                    continue;
+                }
+                push_name(&mut path, name);
+                let found = self.child(Scope { path: &path, ..at }, inode)?;
+                path.truncate(length);
+                if let Some(below) = found {
                     let in_table = place == Place::InTable || (may_be_table && is_partition(name));
                     if has_small_files(&below.usage) {
                         is_table |= in_table;
                         explained = below.usage.live().files.max(explained);
                     }
                     let place = if in_table { Place::InTable } else { Place::Below };
-                    self.add(path::join(at.path, name), Directory { place, ..below });
+                    if let Some(before) = newest.replace(Directory { place, ..below }) {
+                        self.add(path::join(&path, &before.inode.name), before);
+                    }
                 }
             }
         }
         self.findings.partial |= unseen > 0;
         // One subdirectory has most of the files, and is a finding itself.
         let is_explained = !is_table && explained > live.files / 2;
-        self.findings.judge(at.path, usage, is_explained || place == Place::InTable);
+        self.findings.judge(&path, usage, is_explained || place == Place::InTable);
+        if let Some(below) = newest {
+            push_name(&mut path, &below.inode.name);
+            self.add(path, below);
+        }
         Ok(())
     }
 }
@@ -200,11 +216,12 @@ pub(crate) fn search(at: Scope<'_, '_>, budget: usize) -> Result<Findings, Failu
     at.view.content_summary(at.caller, at.path)?;
     let top = at.view.find(at.caller, at.path)?.ok_or_else(|| missing(at.path))?;
     let mut search = Search::default();
-    search.add(at.path.to_owned(), Directory::new(&top, Usage::of(at)?, Place::Top));
+    let usage = Usage::of_top(at, &top, &mut search.hidden)?;
+    search.add(at.path.to_owned(), Directory::new(&top, usage, Place::Top));
     while let Some(((_, path), directory)) = search.waiting.pop_last() {
         // One huge directory must leave something for the others.
         let limit = budget.min(search.cost + budget / 2);
-        search.visit(Scope { path: &path, ..at }, directory, limit)?;
+        search.visit(at, path, directory, limit)?;
     }
     Ok(search.findings)
 }

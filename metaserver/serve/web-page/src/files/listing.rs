@@ -109,7 +109,8 @@ pub(crate) fn step(at: Scope<'_, '_>, query: &Query, budget: usize) -> Result<St
             if filter.is_empty() || name.to_lowercase().contains(&filter) {
                 // A file is listed as itself, without a name.
                 let name = if name.is_empty() { given_name(at) } else { name };
-                query.offer(&mut step.rows, name, inode, Usage::of_child(at, inode, &mut cost)?);
+                let usage = Usage::of_child(at, inode, &mut cost)?;
+                query.offer(&mut step.rows, name, inode, usage);
             }
             step.read += 1;
             name.clone_into(&mut last);
