@@ -16,19 +16,24 @@ use crate::proto::hdfs::DatanodeInfoProto;
 const MAX_ABANDONED: usize = 1024;
 
 /// The last files whose writers have abandoned a block, and have not asked for another one yet.
+/// Each comes with the block that this has removed, if any.
 #[derive(Default)]
-pub(crate) struct Abandoned(Mutex<VecDeque<u64>>);
+pub(crate) struct Abandoned(Mutex<VecDeque<(u64, Option<u64>)>>);
 
 impl Abandoned {
-    pub(crate) fn add(&self, inode: u64) {
+    pub(crate) fn add(&self, inode: u64, removed: Option<u64>) {
         let mut files = self.0.lock();
-        files.push_front(inode);
+        files.push_front((inode, removed));
         files.truncate(MAX_ABANDONED);
+    }
+
+    pub(crate) fn contains(&self, inode: u64, block: u64) -> bool {
+        self.0.lock().contains(&(inode, Some(block)))
     }
 
     pub(crate) fn take(&self, inode: u64) -> bool {
         let mut files = self.0.lock();
-        files.iter().position(|file| *file == inode).and_then(|at| files.remove(at)).is_some()
+        files.iter().position(|(file, _)| *file == inode).and_then(|at| files.remove(at)).is_some()
     }
 }
 

@@ -223,7 +223,7 @@ pub(super) async fn abandon_block(call: &mut Call<'_>, request: &[u8]) -> CallRe
     if last == Some(b.block_id) {
         call.backend().datanodes().release(b.block_id, &[]);
     }
-    call.server.abandoned.add(inode);
+    call.server.abandoned.add(inode, last.filter(|id| *id == b.block_id));
     Ok(Vec::new())
 }
 

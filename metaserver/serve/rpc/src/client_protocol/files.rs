@@ -211,7 +211,10 @@ pub(super) async fn complete(call: &mut Call<'_>, request: &[u8]) -> CallResult 
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
     let inode = opened_inode(call, &path, file_id).await?;
-    let last = last.as_ref().map(datanodes::block);
+    // A writer may name a block that it has abandoned. Any other block that the file lacks is an
+    // error, because its bytes are lost.
+    let is_kept = |block: &Block| !call.server.abandoned.contains(inode, block.id);
+    let last = last.as_ref().map(datanodes::block).filter(is_kept);
     if let Some(last) = &last
         && !may_complete(call, inode, &holder, last).await?
     {

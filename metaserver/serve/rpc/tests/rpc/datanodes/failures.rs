@@ -109,3 +109,16 @@ fn a_started_server_awaits_no_report_of_a_lost_block_that_it_has_added() {
     datanode.report(&block, BlockStatus::Deleted);
     assert!(locations(&mut Client::new(&server, "hdfs"), "/f", 0, 5).blocks[0].locs.is_empty());
 }
+
+#[test]
+fn a_writer_may_close_its_file_with_the_block_that_it_has_abandoned() {
+    let server = start();
+    let _datanode = Datanode::start(&server, "a");
+    let mut writer = Writer::create(&server, "/f");
+    let block = written(&writer.add_block(None), 5);
+    let (src, holder, file_id) = ("/f".into(), Writer::HOLDER.into(), writer.inode);
+    let abandon = AbandonBlockRequestProto { b: block.clone(), src, holder, file_id };
+    writer.client.call("abandonBlock", &abandon).message::<()>();
+    assert!(writer.complete(Some(&block)));
+    assert_eq!(locations(&mut writer.client, "/f", 0, 5).file_length, 0);
+}
