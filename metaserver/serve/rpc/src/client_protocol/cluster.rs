@@ -111,11 +111,19 @@ pub(super) async fn refresh_nodes(call: &mut Call<'_>, _request: &[u8]) -> CallR
     Ok(Vec::new())
 }
 
+/// HDFS's limit for the Balancer, in bytes a second for each DataNode.
+const MAX_BANDWIDTH: u64 = 1 << 40;
+
 pub(super) async fn set_balancer_bandwidth(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let SetBalancerBandwidthRequestProto { bandwidth } = decode(request)?;
     let bandwidth = u64::try_from(bandwidth)
         .map_err(|_| RpcError::illegal_argument("The bandwidth must not be negative"))?;
+    if bandwidth > MAX_BANDWIDTH {
+        let message =
+            format!("Bandwidth should not exceed maximum limit {MAX_BANDWIDTH} bytes per second");
+        return Err(RpcError::illegal_argument(message));
+    }
     call.read_active(|_, _| Ok(())).await?;
     call.backend().datanodes().set_balancer_bandwidth(bandwidth);
     Ok(Vec::new())

@@ -1,8 +1,8 @@
-//! The blocks that the Balancer gets.
+//! The blocks and the bandwidth that the Balancer gets.
 
 use metafs_namespace::command::BlockOp;
-use metafs_rpc::proto::hdfs::SetTimesRequestProto;
 use metafs_rpc::proto::hdfs::namenode::{GetBlocksRequestProto, GetBlocksResponseProto};
+use metafs_rpc::proto::hdfs::{SetBalancerBandwidthRequestProto, SetTimesRequestProto};
 
 use super::*;
 
@@ -35,4 +35,15 @@ fn the_balancer_gets_cold_blocks_first_and_none_in_safe_mode() {
     assert_eq!(get("unknown", 1).exception().0, "HadoopIllegalArgumentException");
     server.backend.apply(Op::Blocks(BlockOp::SetSafeMode(true))).unwrap();
     assert_eq!(get("uuid-a", 1).exception().0, "SafeModeException");
+}
+
+#[test]
+fn the_bandwidth_is_at_most_a_tebibyte() {
+    let server = start();
+    let mut client = Client::new(&server, "hdfs");
+    let mut set = |bandwidth| {
+        client.call("setBalancerBandwidth", &SetBalancerBandwidthRequestProto { bandwidth })
+    };
+    set(1 << 40).message::<()>();
+    assert!(set((1 << 40) + 1).exception().1.contains("maximum limit"));
 }
