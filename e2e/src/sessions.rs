@@ -97,9 +97,9 @@ impl Client {
                 match result {
                     Ok(answer) => Attempt::Answer(answer),
                     Err(exception) => match exception.name() {
-                        "StandbyException" | "RetriableException" => {
-                            Attempt::Retry(exception.to_string())
-                        }
+                        "StandbyException"
+                        | "RetriableException"
+                        | "ObserverRetryOnActiveException" => Attempt::Retry(exception.to_string()),
                         _ => Attempt::Exception(exception),
                     },
                 }

@@ -15,7 +15,7 @@ async fn access_time(client: &mut Client) -> anyhow::Result<u64> {
 }
 
 #[tokio::test]
-async fn an_observer_reads_a_file_with_an_old_access_time_and_the_leader_sets_it() {
+async fn an_observer_leaves_a_read_to_the_leader_only_while_the_access_time_is_old() {
     let mut options = Options { observers: 1, ..Options::stable_leader() };
     options.settings.access_time_precision_ms = Some(3_600_000);
     with_cluster(options, TIMEOUT * 3, async |cluster| {
@@ -28,12 +28,14 @@ async fn an_observer_reads_a_file_with_an_old_access_time_and_the_leader_sets_it
 
         let open = GetBlockLocationsRequestProto { src: "/f".into(), offset: 0, length: 7 };
         let ((), server) = client.read(&[1], "getBlockLocations", &open).await?;
-        ensure!(server == AnsweredBy::Observer && access_time(&mut client).await? == 1000);
-        client.call_active::<()>("getBlockLocations", &open).await?;
+        ensure!(server == AnsweredBy::Active);
         eventually("a new access time", TIMEOUT, async || {
             Ok((access_time(&mut client).await? > 1000).then_some(()))
         })
-        .await
+        .await?;
+        let ((), server) = client.read(&[1], "getBlockLocations", &open).await?;
+        ensure!(server == AnsweredBy::Observer);
+        Ok(())
     })
     .await;
 }

@@ -39,6 +39,11 @@ impl RpcError {
         Self::new(class, message.into(), Code::ErrorApplication)
     }
 
+    /// Sends a reader from an observer straight to the active server.
+    pub(crate) fn retry_on_active(message: String) -> Self {
+        Self::application("org.apache.hadoop.ipc.ObserverRetryOnActiveException", message)
+    }
+
     /// `java.io.IOException`.
     pub(crate) fn io(message: impl Into<String>) -> Self {
         FsError::new(ErrorKind::Io, message).into()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use metafs_load::Lane;
-use metafs_namespace::{Action, Failure, Op};
+use metafs_namespace::{Failure, Op};
 
 use crate::replica::Replica;
 use crate::state::ServerState;
@@ -32,15 +32,8 @@ pub async fn record(server: &ServerState, node: &Replica, user: &str, path: &str
 /// Returns the inode id of the file if this server must set its access time.
 fn outdated_file(server: &ServerState, node: &Replica, path: &str) -> Result<Option<u64>, Failure> {
     let settings = node.settings().filter(|settings| settings.access_time_precision_ms > Some(0));
-    let Some(settings) = settings.filter(|_| leader_term(node).is_some()) else { return Ok(None) };
-    node.quick_view(|view| {
-        let now_ms = server.clock().time(view.time_ms());
-        let Some(file) = view.find(&settings.caller(&settings.superuser), path)? else {
-            return Ok(None);
-        };
-        let is_due = !file.is_directory()
-            && file.file_ref().snapshot.is_none()
-            && settings.is_access_time_due(file.atime, now_ms);
-        Ok((is_due && view.allows(Action::Maintain)?).then_some(file.id))
-    })?
+    if settings.is_none() || leader_term(node).is_none() {
+        return Ok(None);
+    }
+    node.quick_view(|view| view.due_for_access_time(path, server.clock().time(view.time_ms())))?
 }

@@ -321,6 +321,21 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         })
     }
 
+    /// The inode id of the file at `path`, if a read at `now_ms` sets its access time.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn due_for_access_time(&self, path: &str, now_ms: i64) -> Result<Option<u64>, Failure> {
+        let Some(settings) = &*self.settings else { return Ok(None) };
+        let Some(file) = self.find(&settings.caller(&settings.superuser), path)? else {
+            return Ok(None);
+        };
+        let is_due = !file.is_directory()
+            && file.file_ref().snapshot.is_none()
+            && settings.is_access_time_due(file.atime, now_ms);
+        Ok((is_due && self.allows(crate::Action::Maintain)?).then_some(file.id))
+    }
+
     /// `getStoragePolicy`: the id of the policy in force; 0: none is set.
     ///
     /// # Errors

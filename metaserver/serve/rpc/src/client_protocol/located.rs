@@ -147,10 +147,7 @@ pub(super) fn check_unlocated(call: &Call<'_>, path: &str, blocks: &[u64]) -> Re
         return Ok(());
     }
     if call.backend().ha_state() == Role::Observer {
-        return Err(RpcError::application(
-            "org.apache.hadoop.ipc.ObserverRetryOnActiveException",
-            format!("Zero blocklocations for {path}"),
-        ));
+        return Err(RpcError::retry_on_active(format!("Zero blocklocations for {path}")));
     }
     if blocks.iter().any(|block| metafs_frontend::is_report_due(call.backend(), *block)) {
         let message = format!("The DataNodes have not reported the blocks of {path} yet; retry");

@@ -384,11 +384,24 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
             encode(&GetBlockLocationsResponseProto { locations: Some(locations) })?
         }
     };
-    if call.settings()?.access_time_precision_ms.is_some() {
+    if call.settings()?.access_time_precision_ms > Some(0) {
         let _memory = hold_memory(call.client, response.len())?;
+        Box::pin(check_access_time(call, &src)).await?;
         call.backend().record_access(&call.context.identity.user, &src).await;
     }
     Ok(response)
+}
+
+/// An observer cannot set an access time, so it leaves the read that must do so to the leader.
+async fn check_access_time(call: &Call<'_>, src: &str) -> Result<(), RpcError> {
+    if call.backend().ha_state() != metafs_frontend::Role::Observer {
+        return Ok(());
+    }
+    let now_ms = metafs_types::wall_clock::now_ms();
+    match call.read(|view, _| view.due_for_access_time(src, now_ms.max(view.time_ms()))).await? {
+        Some(_) => Err(RpcError::retry_on_active(format!("The access time of {src} is due"))),
+        None => Ok(()),
+    }
 }
 
 pub(super) async fn content_summary(call: &mut Call<'_>, request: &[u8]) -> CallResult {
