@@ -334,6 +334,11 @@ pub(super) async fn update_pipeline(call: &mut Call<'_>, request: &[u8]) -> Call
         decode(request)?;
     check_storages(new_nodes.len(), storage_ids.len())?;
     file_rights::require(call, Subject::Block(old_block.block_id), Access::WRITE).await?;
+    if new_nodes.is_empty() {
+        // The update will be rejected. As in HDFS, a lost file or lease is reported first.
+        let (holder, block) = (client_name.clone(), old_block.block_id);
+        Box::pin(call.write(Mutation::NewGenerationStamp { holder, block })).await?;
+    }
     let kept = Vec::from_iter(new_nodes.iter().map(|node| node.datanode_uuid.clone()));
     let pipeline = new_nodes
         .into_iter()
