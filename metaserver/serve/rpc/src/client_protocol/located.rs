@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
-use metafs_datanodes::{Datanodes, Location};
+use metafs_datanodes::{AdminState, Datanodes, Location, STALE_AFTER};
 use metafs_frontend::{Backend, CommittedView, Role, block_store, file_end};
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
 use metafs_namespace::{ErrorKind, FsError, RowsError};
@@ -109,6 +109,9 @@ impl<'a> Locator<'a> {
             return self.block_at(offset, block.block, workers);
         }
         let mut locations = metafs_frontend::locate(self.datanodes, block, self.now);
+        if block.is_finished() {
+            skip_maintenance(&mut locations);
+        }
         self.datanodes.sort_for(self.client, &mut locations);
         let corrupt = metafs_frontend::is_corrupt(block, &locations);
         LocatedBlockProto { corrupt, ..self.block_at(offset, block.block, locations) }
@@ -124,6 +127,15 @@ impl<'a> Locator<'a> {
         let mut located = datanodes::located_block(&self.pool, offset, block, locations);
         self.addresses.apply_to_block(&mut located);
         located
+    }
+}
+
+/// Leaves out the DataNodes in maintenance, which may be off, as long as another one answers.
+fn skip_maintenance(locations: &mut Vec<Location>) {
+    let stays = |own: &Location| own.datanode.admin_state != AdminState::InMaintenance;
+    let answers = |own: &Location| u128::from(own.datanode.silent_ms) < STALE_AFTER.as_millis();
+    if locations.iter().any(|own| stays(own) && answers(own)) {
+        locations.retain(stays);
     }
 }
 
