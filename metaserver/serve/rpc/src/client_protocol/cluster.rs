@@ -198,6 +198,13 @@ fn datanodes_in(call: &Call<'_>, state: DatanodeReportTypeProto) -> Vec<Datanode
 pub(super) async fn datanode_report(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let request: GetDatanodeReportRequestProto = decode(request)?;
+    let is_leaving = |own: &DatanodeInfo| own.admin_state != AdminState::InService;
+    if call.backend().leader_term().is_none()
+        && datanodes_in(call, DatanodeReportTypeProto::All).iter().any(is_leaving)
+    {
+        // Only the leader knows when no block needs such a DataNode any more.
+        call.read_active(|_, _| Ok(())).await?;
+    }
     let datanodes = datanodes_in(call, request.r#type());
     let mut di = Vec::from_iter(datanodes.into_iter().map(datanode_info));
     call.addresses().apply(&mut di);

@@ -122,3 +122,19 @@ fn a_writer_may_close_its_file_with_the_block_that_it_has_abandoned() {
     assert!(writer.complete(Some(&block)));
     assert_eq!(locations(&mut writer.client, "/f", 0, 5).file_length, 0);
 }
+
+#[test]
+fn a_standby_leaves_the_report_to_the_leader_while_a_datanode_leaves() {
+    use metafs_frontend::Backend as _;
+    use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
+    let server = start();
+    let _datanode = Datanode::start(&server, "a");
+    server.backend.set_state(Role::Standby);
+    let all = GetDatanodeReportRequestProto { r#type: DatanodeReportTypeProto::All.into() };
+    let report = || Client::new(&server, "hdfs").call("getDatanodeReport", &all);
+    assert_eq!(report().message::<GetDatanodeReportResponseProto>().di.len(), 1);
+    let leaving = HostSettings { service: Service::Decommission, ..Default::default() };
+    let hosts = [("a.example".to_owned(), leaving)].into();
+    server.backend.datanodes().configure(DatanodeSettings { hosts, ..Default::default() });
+    assert_eq!(report().exception().0, "StandbyException");
+}
