@@ -113,6 +113,17 @@
           <artifactId>javassist</artifactId>
           <version>3.30.2-GA</version>
         </dependency>
+        <dependency>
+          <groupId>org.apache.hadoop</groupId>
+          <artifactId>hadoop-minikdc</artifactId>
+          <version>${hadoop.version}</version>
+          <exclusions>
+            <exclusion>
+              <groupId>*</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
+        </dependency>
       </dependencies>
     </profile>
     <!-- The cases of Hadoop's shell tests, which only the jar of the sources has. -->

@@ -1,10 +1,13 @@
 package dev.metafs.suite;
 
 import static dev.metafs.suite.StandIn.answer;
+import static dev.metafs.suite.StandIn.leadTo;
 
 import java.util.List;
+import org.apache.hadoop.ipc.RetryCache;
+import org.apache.hadoop.ipc.metrics.RetryCacheMetrics;
 
-/** The counts and texts that a server has in /jmx. */
+/** The counts and texts that a server has in /jmx and /metrics. */
 final class BeanAnswers {
   /** FSNamesystem has a getter with the name of each. */
   private static final List<String> ATTRIBUTES = List.of(
@@ -14,9 +17,10 @@ final class BeanAnswers {
       "NodeUsage", "NumDeadDataNodes", "NumDecomDeadDataNodes", "NumDecomLiveDataNodes",
       "NumDecommissioningDataNodes", "NumEnteringMaintenanceDataNodes",
       "NumFilesUnderConstruction", "NumInMaintenanceDeadDataNodes",
-      "NumInMaintenanceLiveDataNodes", "NumLiveDataNodes", "PendingDeletionBlocks",
+      "NumInMaintenanceLiveDataNodes", "NumLiveDataNodes", "NumStaleDataNodes",
       "PendingReconstructionBlocks", "PendingReplicationBlocks", "Safemode", "TotalLoad",
-      "UnderReplicatedBlocks", "VolumeFailuresTotal");
+      "LastWrittenTransactionId", "PendingDeletionBlocks", "UnderReplicatedBlocks",
+      "VolumeFailuresTotal");
 
   private BeanAnswers() {}
 
@@ -32,6 +36,12 @@ final class BeanAnswers {
     read("PendingReconstructionBlocks", "BlockManager.getPendingReconstructionBlocksCount");
     read("NumLiveDataNodes", "DatanodeManager.getNumLiveDataNodes");
     read("NumDeadDataNodes", "DatanodeManager.getNumDeadDataNodes");
+    leadTo(RetryCache.class, "FSNamesystem.getRetryCache");
+    leadTo(RetryCacheMetrics.class, "RetryCache.getMetricsForTests");
+    answer("RetryCacheMetrics.getCacheHit",
+        (it, args) -> it.server().metric("metafs_retry_cache_hits_total"));
+    answer("RetryCacheMetrics.getCacheUpdated",
+        (it, args) -> it.server().metric("metafs_retry_cache_updates_total"));
   }
 
   private static void read(String attribute, String keys) {

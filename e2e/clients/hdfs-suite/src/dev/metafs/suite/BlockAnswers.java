@@ -45,7 +45,8 @@ final class BlockAnswers {
 
     // No call makes the leader do this work now, so the test waits for its next round.
     perform("BlockManagerTestUtil.waitForMarkedDeleteQueueIsEmpty LeaseManager.runLeaseChecks"
-        + " BlockManagerTestUtil.recheckDecommissionState", (it, args) -> Thread.sleep(ROUND_MS));
+        + " BlockManagerTestUtil.recheckDecommissionState BlockManagerTestUtil.updateState",
+        (it, args) -> Thread.sleep(ROUND_MS));
     answer("BlockManagerTestUtil.computeInvalidationWork", (it, args) -> deletionsAfterRound(it));
     answer("BlockManagerTestUtil.computeAllPendingWork"
         + " BlockManagerTestUtil.getComputedDatanodeWork", (it, args) ->
@@ -86,7 +87,8 @@ final class BlockAnswers {
   /** Returns the rack of each replica for which fsck shows this state. */
   private static List<String> racks(Target it, Block block, String state) throws IOException {
     String user = it.server().superuser().getShortUserName();
-    String report = it.server().get("/fsck?ugi=" + user + "&blockId=" + block.getBlockName());
+    String report =
+        it.server().get("web", "/fsck?ugi=" + user + "&blockId=" + block.getBlockName());
     return Pattern.compile(": [^/\\s]*(/\\S*) +is " + state).matcher(report).results()
         .map(match -> match.group(1))
         .toList();

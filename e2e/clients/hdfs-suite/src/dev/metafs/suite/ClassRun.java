@@ -10,6 +10,7 @@ import java.util.TreeSet;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.apache.hadoop.util.ReflectionUtils;
 import org.apache.log4j.FileAppender;
 import org.apache.log4j.Level;
 import org.apache.log4j.LogManager;
@@ -53,9 +54,9 @@ final class ClassRun implements TestExecutionListener {
   void run() throws Exception {
     redirectOutput();
     choose();
-    Hooks.settles = test.marks().contains("settled");
     while (!wanted.stream().allMatch(results::has)) {
       wanted.removeIf(results::has);
+      Hooks.prepare(test);
       execute();
     }
   }
@@ -64,6 +65,9 @@ final class ClassRun implements TestExecutionListener {
     TestPlan plan = LAUNCHER.discover(request(method -> true));
     plan.getRoots().forEach(root ->
         plan.getDescendants(root).forEach(id -> method(id).ifPresent(wanted::add)));
+    if (wanted.isEmpty()) {
+      results.add("", Results.FAILED, 0, "JUnit finds no test");
+    }
     Map<String, String> leftOut = Plan.leftOut(test);
     Stream.concat(leftOut.keySet().stream(), test.named().stream())
         .filter(method -> !wanted.contains(method))
@@ -104,6 +108,7 @@ final class ClassRun implements TestExecutionListener {
     if (isStuck) {
       timeout.setStackTrace(thread.getStackTrace());
       fail(timeout);
+      ReflectionUtils.printThreadInfo(log, "all threads");
     }
     if (current != null) {
       finish(current);

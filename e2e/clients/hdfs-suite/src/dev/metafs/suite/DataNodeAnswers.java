@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.apache.commons.lang3.reflect.MethodUtils;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hdfs.protocol.DatanodeID;
@@ -19,8 +20,11 @@ import org.apache.hadoop.hdfs.protocol.HdfsConstants.DatanodeReportType;
 import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeAdminManager;
 import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeDescriptor;
 import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeManager;
+import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeStorageInfo;
 import org.apache.hadoop.hdfs.server.blockmanagement.HostConfigManager;
 import org.apache.hadoop.hdfs.server.blockmanagement.HostFileManager;
+import org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol;
+import org.apache.hadoop.util.HostsFileReader;
 import org.apache.hadoop.util.ReflectionUtils;
 
 /** The DataNodes as a server reports them, and their decommissioning and maintenance. */
@@ -29,6 +33,7 @@ final class DataNodeAnswers {
 
   static void register() {
     queries();
+    storages();
     changes();
   }
 
@@ -55,6 +60,31 @@ final class DataNodeAnswers {
             .allMatch(node -> node.getLastBlockReportTime() > 0)));
   }
 
+  /** The object of a storage knows only its DataNode. */
+  private static void storages() {
+    leadTo(DatanodeDescriptor.class, "DatanodeStorageInfo.getDatanodeDescriptor");
+    answer("DatanodeStorageInfo.areBlockContentsStale",
+        (it, args) -> info(it).getLastBlockReportTime() == 0);
+    answer("DatanodeDescriptor.getStorageInfos", (it, args) -> {
+      DatanodeStorageInfo storage = it.as(DatanodeStorageInfo.class);
+      return Stream.of(it.client().getDatanodeStorageReport(DatanodeReportType.ALL))
+          .filter(node -> node.getDatanodeInfo().getDatanodeUuid().equals(it.id()))
+          .flatMap(node -> Stream.of(node.getStorageReports()).map(report -> storage))
+          .toArray(DatanodeStorageInfo[]::new);
+    });
+    answer("BlockManager.getStorages", (it, args) -> {
+      var balancer = it.server().rpc.proxy(NamenodeProtocol.class, it.server().superuser());
+      List<DatanodeStorageInfo> holders = new ArrayList<>();
+      for (DatanodeInfo node : report(it, DatanodeReportType.ALL)) {
+        var blocks = balancer.getBlocks(node, Long.MAX_VALUE, 0, 0, null).getBlocks();
+        if (Stream.of(blocks).anyMatch(block -> block.getBlock().equals(args[0]))) {
+          holders.add(it.at(node.getDatanodeUuid()).as(DatanodeStorageInfo.class));
+        }
+      }
+      return holders;
+    });
+  }
+
   private static void changes() {
     perform("DatanodeManager.refreshNodes",
         (it, args) -> applyHostFiles(it.server(), (Configuration) args[0]));
@@ -67,7 +97,8 @@ final class DataNodeAnswers {
         (it, args) -> change(it.server(), "recommission", (DatanodeID) args[0]));
     perform("DatanodeManager.setHeartbeatExpireInterval",
         (it, args) -> it.server().service.setDeadAfter((Long) args[0]));
-    perform("MiniDFSCluster.setDataNodeDead", (it, args) -> awaitDeath(it, args[0]));
+    perform("MiniDFSCluster.setDataNodeDead DatanodeManager.removeDatanode",
+        (it, args) -> awaitDeath(it, args[0]));
     perform("DFSTestUtil.setDatanodeDead", (it, args) -> awaitDeath(it, it.id()));
     perform("BlockManagerTestUtil.noticeDeadDatanode", (it, args) -> awaitDeath(it, args[1]));
   }
@@ -95,6 +126,14 @@ final class DataNodeAnswers {
       } else if (!node.isInService()) {
         change(server, "recommission", node);
       }
+    }
+  }
+
+  /** At a start, no DataNode has registered, so the file's own names are used. */
+  static void applyExcludeFile(Server server) throws Exception {
+    String file = server.conf().get("dfs.hosts.exclude", "");
+    for (String host : new HostsFileReader("", file).getExcludedHosts()) {
+      server.service.metactl("datanodes", "decommission", host);
     }
   }
 
@@ -144,8 +183,9 @@ final class DataNodeAnswers {
   @SuppressWarnings("unchecked")
   private static void fill(Object list, List<DatanodeDescriptor> nodes, boolean dropsRetired) {
     if (list != null) {
-      nodes.removeIf(node -> dropsRetired && node.isDecommissioned());
-      ((List<DatanodeDescriptor>) list).addAll(nodes);
+      var filled = (List<DatanodeDescriptor>) list;
+      filled.addAll(nodes);
+      filled.removeIf(node -> dropsRetired && node.isDecommissioned());
     }
   }
 }

@@ -1,16 +1,17 @@
 package dev.metafs.suite;
 
 import java.io.File;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.hdfs.DFSClientFaultInjector;
 import org.apache.hadoop.hdfs.MiniDFSCluster;
-import org.apache.hadoop.hdfs.server.balancer.NameNodeConnector;
 import org.apache.hadoop.hdfs.server.datanode.DataNodeFaultInjector;
 import org.apache.hadoop.net.StaticMapping;
 import org.apache.hadoop.security.Groups;
@@ -20,12 +21,14 @@ import org.apache.hadoop.util.ExitUtil;
 /** Tells the servers what a NameNode would learn from the memory that it shares with a test. */
 public final class Hooks {
   static final Map<String, List<String>> GROUPS = new ConcurrentHashMap<>();
-  /** Whether tests get a cluster only when it is old enough to repair blocks. */
-  static volatile boolean settles;
 
   private static final int SETTLING_MS = 11_000;
   private static final List<MiniDFSCluster> CLUSTERS = new CopyOnWriteArrayList<>();
+  /** The users that a class has made in its static initializer, which runs once in a JVM. */
+  private static final Map<Class<?>, Map<String, String[]>> STATIC_USERS = new HashMap<>();
   private static final Properties PROPERTIES = (Properties) System.getProperties().clone();
+  /** Whether tests get a cluster only when it is old enough to repair blocks. */
+  private static volatile boolean settles;
 
   private Hooks() {}
 
@@ -38,6 +41,12 @@ public final class Hooks {
     if (users != null) {
       users.forEach((name, groups) ->
           GROUPS.put(name, Stream.of(groups).filter(group -> !group.isEmpty()).toList()));
+      StackWalker.getInstance(StackWalker.Option.RETAIN_CLASS_REFERENCE).forEach(frame -> {
+        if (frame.getMethodName().equals("<clinit>")) {
+          STATIC_USERS.computeIfAbsent(frame.getDeclaringClass(), type -> new HashMap<>())
+              .putAll(users);
+        }
+      });
     }
     if (!before.equals(GROUPS)) {
       for (Nameservice service : Nameservice.running()) {
@@ -58,11 +67,25 @@ public final class Hooks {
     }
   }
 
+  public static void refreshedProxyUsers() throws Exception {
+    for (Nameservice service : Nameservice.running()) {
+      service.set(Map.of("proxyUsers", Settings.proxyUsers(new Configuration())));
+    }
+  }
+
   public static void started(MiniDFSCluster cluster) throws InterruptedException {
     CLUSTERS.removeIf(former -> former.getDataNodes().isEmpty());
     CLUSTERS.add(cluster);
     if (settles && !cluster.getDataNodes().isEmpty()) {
       Thread.sleep(SETTLING_MS);
+    }
+  }
+
+  static synchronized void prepare(Plan.TestClass test) throws ClassNotFoundException {
+    settles = test.marks().contains("settled");
+    Class<?> type = ClassLoader.getSystemClassLoader().loadClass(Patch.HADOOP + test.path());
+    for (; type != null; type = type.getSuperclass()) {
+      STATIC_USERS.getOrDefault(type, Map.of()).forEach(UserGroupInformation::createUserForTesting);
     }
   }
 
@@ -74,11 +97,14 @@ public final class Hooks {
     CLUSTERS.forEach(MiniDFSCluster::shutdownDataNodes);
     CLUSTERS.clear();
     Nameservice.removeAll();
+    // Clients with open files would keep trying to renew their leases.
+    Thread.getAllStackTraces().keySet().stream()
+        .filter(thread -> thread.getName().startsWith("LeaseRenewer"))
+        .forEach(Thread::interrupt);
     GROUPS.clear();
     UserGroupInformation.reset();
     Groups.reset();
     StaticMapping.resetMap();
-    NameNodeConnector.setWrite2IdFile(true);
     ExitUtil.resetFirstExitException();
     System.setProperties((Properties) PROPERTIES.clone());
     FileUtil.fullyDeleteContents(new File(System.getProperty("test.build.data")));

@@ -21,7 +21,8 @@ final class Ignored {
     ignore("FSNamesystem.readLock FSNamesystem.readUnlock");
     ignore("FSNamesystem.writeLock FSNamesystem.writeUnlock");
     // These hurry or tune work that the leader does at its own pace.
-    ignore("BlockManagerTestUtil.updateState BlockManagerTestUtil.checkHeartbeat");
+    ignore("BlockManagerTestUtil.checkHeartbeat");
+    ignore("BlockManagerTestUtil.checkRedundancy");
     ignore("BlockManager.setBlockRecoveryTimeout BlockManager.flushBlockOps");
     // metafs always captures open files, and always refuses nested snapshots.
     ignore("SnapshotManager.setCaptureOpenFiles SnapshotManager.setAllowNestedSnapshots");
@@ -31,7 +32,7 @@ final class Ignored {
     ignore("SnapshotTestHelper.dumpTree");
     answer("INode.toString", (it, args) -> it.id());
     answer("INode.dumpTreeRecursively", (it, args) ->
-        args.length == 0 ? new StringBuilder(it.id()) : refuse("INode.dumpTreeRecursively"));
+        args.length == 0 ? new StringBuffer(it.id()) : refuse("INode.dumpTreeRecursively"));
     // MiniDFSCluster sets an option for the transfer of images on the NameNode's Jetty.
     answer("NameNode.getHttpServer", (it, args) -> ObjenesisHelper.newInstance(HttpServer2.class));
     // No JournalNode runs.

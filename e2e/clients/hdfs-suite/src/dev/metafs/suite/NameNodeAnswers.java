@@ -65,6 +65,8 @@ final class NameNodeAnswers {
     leadTo(EditLogTailer.class, "FSNamesystem.getEditLogTailer");
     answer("FSEditLog.getLastWrittenTxId FSImage.getLastAppliedTxId"
         + " FSImage.getLastAppliedOrWrittenTxId", (it, args) -> txid(it.server()));
+    // Only NameNodes use this method. Its result is null here.
+    perform("NameNodeRpcServer.rollEditLog", (it, args) -> it.client().rollEdits());
     answer("EditLogTailer.doTailEdits", (it, args) -> {
       long before = txid(it.server());
       long goal = txid(it.server().service.active());

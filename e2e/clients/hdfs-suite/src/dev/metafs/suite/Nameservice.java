@@ -21,6 +21,7 @@ import org.apache.hadoop.hdfs.DFSUtil;
 import org.apache.hadoop.hdfs.DFSUtilClient;
 import org.apache.hadoop.hdfs.protocol.HdfsConstants.SafeModeAction;
 import org.apache.hadoop.hdfs.server.namenode.FSNamesystem;
+import org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol;
 import org.apache.hadoop.security.UserGroupInformation;
 
 /**
@@ -115,6 +116,8 @@ final class Nameservice {
       metactl(Stream.concat(command, needed.stream().map(Server::admin)).toArray(String[]::new));
     }
     server.await("a role", () -> server.state() != HAServiceState.INITIALIZING);
+    // After a restart, the first call of each protocol only finds its connection closed.
+    server.awaitValue("a connection", () -> server.client().getHAServiceState());
     if (isFirst) {
       configure(server, isNew);
     }
@@ -125,10 +128,14 @@ final class Nameservice {
   private void configure(Server server, boolean isNew) throws Exception {
     Server active = active();
     active.await("the root", () -> active.client().getFileInfo("/") != null);
-    if (!isNew) {
+    if (isNew) {
+      // This creates the block pool. Without one, a standby makes DataNodes wait for 5 s.
+      active.rpc.proxy(NamenodeProtocol.class, active.superuser()).versionRequest();
+    } else {
       // The safe mode of metafs outlasts a restart, and that of a NameNode does not.
       active.client().setSafeMode(SafeModeAction.SAFEMODE_LEAVE, false);
       set(settings(server));
+      DataNodeAnswers.applyExcludeFile(server);
     }
     OptionalLong deadAfter = Settings.deadAfterMs(server.conf());
     if (deadAfter.isPresent()) {

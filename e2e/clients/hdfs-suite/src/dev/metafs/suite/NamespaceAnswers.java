@@ -113,7 +113,7 @@ final class NamespaceAnswers {
     perform("NameNodeAdapter.setLeasePeriod LeaseManager.setLeasePeriod", (it, args) ->
         it.server().service.set(Map.of(
             "leaseSoftLimitSeconds", seconds(args[args.length - 2]),
-            "leaseHardLimitSeconds", seconds(args[args.length - 1]))));
+            "leaseHardLimitSeconds", Math.max(1, seconds(args[args.length - 1])))));
     answer("INode.isUnderConstruction", (it, args) -> !it.client().isFileClosed(it.id()));
     answer("NameNodeAdapter.getLeaseHolderForPath", (it, args) -> holders(it).get(args[1]));
     answer("NameNodeAdapter.getLeaseForPath",
@@ -121,6 +121,8 @@ final class NamespaceAnswers {
     answer("LeaseManager.getLease", (it, args) -> lease(it, args[0] instanceof INodeFile file
         ? file.isUnderConstruction()
         : holders(it).containsValue(args[0])));
+    answer("FSNamesystem.recoverLease",
+        (it, args) -> it.client().recoverLease((String) args[0], (String) args[1]));
     answer("LeaseManager.countLease", (it, args) -> Set.copyOf(holders(it).values()).size());
   }
 

@@ -42,7 +42,8 @@ public final class Patch {
       NAMES + "INode", NAMES + "INodeWithAdditionalFields", NAMES + "INodeDirectory",
       NAMES + "INodeFile", NAMES + "DirectoryWithQuotaFeature", BLOCKS + "BlockManager",
       BLOCKS + "DatanodeManager", BLOCKS + "DatanodeAdminManager", BLOCKS + "DatanodeDescriptor",
-      "hdfs.qjournal.MiniJournalCluster");
+      BLOCKS + "DatanodeStorageInfo", "hdfs.qjournal.MiniJournalCluster",
+      "ipc.RetryCache", "ipc.metrics.RetryCacheMetrics");
   /** Helpers with which tests reach into the NameNode. They lose all their methods. */
   private static final List<String> ADAPTERS =
       List.of(NAMES + "NameNodeAdapter", BLOCKS + "BlockManagerTestUtil");
@@ -109,7 +110,7 @@ public final class Patch {
       String key = owner + "." + method.getName();
       int modifiers = method.getModifiers();
       if (!Modifier.isAbstract(modifiers) && (always.test(method) || StandIn.answers(key))) {
-        method.setBody("return ($r) %sStandIn.call(\"%s\", %s, $sig, $args);"
+        method.setBody("return ($r) %sStandIn.call(\"%s\", %s, $sig, $args, $type);"
             .formatted(OWN, key, Modifier.isStatic(modifiers) ? "null" : "$0"));
       }
     }
@@ -122,6 +123,7 @@ public final class Patch {
     hook("hdfs.DFSTestUtil", "updateConfWithFakeGroupMapping", "users($2)");
     hook("net.StaticMapping", "addNodeToRack", "rack($1, $2)");
     hook("hdfs.DFSClient", "refreshNodes", "refreshedNodes()");
+    hook("hdfs.tools.DFSAdmin", "refreshSuperUserGroupsConfiguration", "refreshedProxyUsers()");
     hook("hdfs.MiniDFSCluster", "initMiniDFSCluster", "started($0)");
   }
 

@@ -103,6 +103,13 @@ final class Server {
     conf.set("fs.defaultFS", "hdfs://" + NetUtils.getHostPortString(address()));
     conf.set("dfs.namenode.rpc-address", NetUtils.getHostPortString(address()));
     conf.set("dfs.namenode.http-address", NetUtils.getHostPortString(web()));
+    // One port serves all protocols.
+    for (String kind : List.of("servicerpc", "lifeline.rpc")) {
+      String key = "dfs.namenode." + kind + "-address";
+      if (conf.get(key) != null) {
+        conf.set(key, NetUtils.getHostPortString(address()));
+      }
+    }
   }
 
   /** Each stop of a NameNode is a crash. */
@@ -149,15 +156,23 @@ final class Server {
     return rpc.proxy(HAServiceProtocol.class, superuser).getServiceStatus().getState();
   }
 
-  String get(String path) throws IOException {
-    try (InputStream in = new URL("http", "127.0.0.1", ports.get("web"), path).openStream()) {
+  String get(String port, String path) throws IOException {
+    try (InputStream in = new URL("http", "127.0.0.1", ports.get(port), path).openStream()) {
       return new String(in.readAllBytes(), StandardCharsets.UTF_8);
     }
   }
 
   /** Reads /jmx. A new leader leaves the counts of blocks out until it has checked them. */
   JsonNode bean(String attribute) throws Exception {
-    return awaitValue(attribute, () -> JSON.readTree(get("/jmx")).findValue(attribute));
+    return awaitValue(attribute, () -> JSON.readTree(get("web", "/jmx")).findValue(attribute));
+  }
+
+  double metric(String metric) throws IOException {
+    return get("health", "/metrics").lines()
+        .filter(line -> line.startsWith(metric + " "))
+        .mapToDouble(line -> Double.parseDouble(line.substring(metric.length())))
+        .findFirst()
+        .orElseThrow(() -> new IOException("the server lacks the metric " + metric));
   }
 
   void await(String what, Callable<Boolean> condition) throws Exception {

@@ -29,6 +29,10 @@ final class Settings {
     settings.put("trashIntervalMinutes", (long) Math.ceil(conf.getFloat("fs.trash.interval", 0)));
     settings.put("proxyUsers", proxyUsers(conf));
     settings.put("groups", Hooks.GROUPS);
+    int snapshots = conf.getInt("dfs.namenode.snapshot.max.limit", 0);
+    if (snapshots != DFSConfigKeys.DFS_NAMENODE_SNAPSHOT_MAX_LIMIT_DEFAULT) {
+      settings.put("maxSnapshotsPerDirectory", snapshots);
+    }
     // A NameNode always starts with these.
     settings.put("leaseSoftLimitSeconds", 60);
     settings.put("events", Map.of("maxBytes", 1 << 24));
@@ -44,7 +48,7 @@ final class Settings {
     return recheck == usual ? OptionalLong.empty() : OptionalLong.of(2 * recheck + 10 * heartbeat);
   }
 
-  private static Map<String, Map<String, String[]>> proxyUsers(Configuration conf) {
+  static Map<String, Map<String, String[]>> proxyUsers(Configuration conf) {
     Map<String, Map<String, String[]>> users = new TreeMap<>();
     conf.getPropsWithPrefix("hadoop.proxyuser.").forEach((key, list) -> {
       int dot = key.lastIndexOf('.');

@@ -8,8 +8,8 @@ import org.apache.hadoop.hdfs.server.namenode.NameNodeRpcServer;
 /**
  * Answers the calls of the hollow NameNode.
  *
- * <p>Each value that a test can assert comes from a server: over RPC, from /jmx or from fsck. A
- * method without an answer fails the test. {@link Ignored} lists those that do nothing.
+ * <p>Each value that a test can assert comes from a server: over RPC or HTTP. A method
+ * without an answer fails the test. {@link Ignored} lists those that do nothing.
  */
 public final class StandIn {
   /** The first thing that the present test has needed in vain. */
@@ -60,12 +60,13 @@ public final class StandIn {
   }
 
   /** The target of a static method is its first argument. */
-  public static Object call(String key, Object self, Class<?>[] types, Object[] args)
-      throws Throwable {
+  public static Object call(String key, Object self, Class<?>[] types, Object[] args,
+      Class<?> resultType) throws Throwable {
     Target it = Target.of(self != null || args.length == 0 ? self : args[0]);
     String method = key.substring(key.indexOf('.') + 1);
     if (answers(key)) {
-      return ANSWERS.get(key).to(it, args);
+      Object result = ANSWERS.get(key).to(it, args);
+      return resultType == long.class ? Long.valueOf(((Number) result).longValue()) : result;
     } else if (self instanceof NameNodeRpcServer) {
       return it.server().rpc.forward(method, types, args);
     } else if (self instanceof DatanodeDescriptor) {

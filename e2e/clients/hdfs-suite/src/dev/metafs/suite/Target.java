@@ -8,6 +8,7 @@ import org.apache.hadoop.hdfs.protocol.ClientProtocol;
 import org.apache.hadoop.hdfs.protocol.HdfsFileStatus;
 import org.apache.hadoop.hdfs.server.namenode.FSDirectory;
 import org.apache.hadoop.hdfs.server.namenode.FSNamesystem;
+import org.apache.hadoop.hdfs.server.namenode.INodeDirectory;
 import org.apache.hadoop.hdfs.server.namenode.LeaseManager;
 import org.apache.hadoop.hdfs.server.namenode.NameNode;
 import org.objenesis.ObjenesisHelper;
@@ -22,7 +23,7 @@ record Target(Server server, String id) {
     if (object instanceof MiniDFSCluster cluster) {
       return of(cluster.getNameNode(0));
     }
-    Field field = object == null ? null : FieldUtils.getField(object.getClass(), FIELD);
+    Field field = object == null ? null : FieldUtils.getField(object.getClass(), FIELD, true);
     return field == null ? null : (Target) field.get(object);
   }
 
@@ -33,12 +34,14 @@ record Target(Server server, String id) {
   /** Returns a hollow object, with the fields that tests read directly. */
   <T> T as(Class<T> type) throws ReflectiveOperationException {
     T object = ObjenesisHelper.newInstance(type);
-    type.getField(FIELD).set(object, this);
+    FieldUtils.writeField(object, FIELD, this, true);
     if (type == NameNode.class) {
       FieldUtils.writeField(object, "namesystem", as(FSNamesystem.class), true);
     } else if (type == FSNamesystem.class) {
       FieldUtils.writeField(object, "dir", as(FSDirectory.class), true);
       FieldUtils.writeField(object, "leaseManager", as(LeaseManager.class), true);
+    } else if (type == FSDirectory.class) {
+      FieldUtils.writeField(object, "rootDir", as(INodeDirectory.class), true);
     }
     return object;
   }

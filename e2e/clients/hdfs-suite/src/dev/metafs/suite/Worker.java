@@ -50,7 +50,7 @@ public final class Worker {
       int count = done.getParent().toFile().list((dir, name) -> name.endsWith(".done")).length;
       CONSOLE.println("%tT   %d/%d %s: %s (%.0f s)".formatted(LocalTime.now(), count,
           classes.size(), test.name(), results.summary(), (System.nanoTime() - start) / 1e9));
-      if (Thread.activeCount() > MAX_THREADS || test.marks().contains("last")) {
+      if (Thread.activeCount() > MAX_THREADS) {
         return AGAIN;
       }
     }
