@@ -87,7 +87,7 @@ suites:
     needs: [programs, java]
     run: >-
       e2e/clients/hadoop-rpc/run --datanodes
-      FsckTest,ProtocolsTest,ContentsTest,ShellTest${METAFS_FULL:+,ContractTest,FileContextTest}
+      FsckTest,ProtocolsTest,ContentsTest,ShellTest${METAFS_FULL:+,ContractTest}
 
   - name: format
     about: cargo fmt
@@ -269,6 +269,12 @@ suites:
     lane: hadoop
     needs: [programs, java, packages]
     run: e2e/clients/blocks/run "$@"
+  - name: hdfs-suite
+    about: a part of HDFS's own tests
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/hdfs-suite/run --ci --jobs 2 "$@"
   - name: move-in
     about: a running HDFS moves in and back
     tier: full
@@ -573,6 +579,10 @@ campaigns:
     options: '[--sequences N] [--seed S]'
     short: [--sequences 10]
     run: e2e/clients/differential/run --sequences 300 --seed "$((SRANDOM + 1))" "$@"
+  - name: hdfs-suite
+    options: '[--jobs N] [--left-out] [--namenode] [CLASS[#TEST]...]'
+    short: ['']
+    run: e2e/clients/hdfs-suite/run "$@"
   - name: block-rules
     options: '[RULE...]'
     short: ['']
