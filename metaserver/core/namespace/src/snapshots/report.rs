@@ -61,6 +61,23 @@ pub struct DiffPage {
     pub changes: Vec<Change>,
     /// The cursor of the next page, if there is one.
     pub next: Option<String>,
+    /// The cursor for a client, since `next` may contain a hidden name. `None` before the end of
+    /// the diff: only such names were passed.
+    pub next_page: Option<String>,
+}
+
+impl DiffPage {
+    /// Whether a client can get this page: it is the last one, or has a cursor for clients.
+    pub fn may_end(&self) -> bool {
+        self.next.is_none() || self.next_page.is_some()
+    }
+
+    /// Adds the step that has started at `next`.
+    pub fn append(&mut self, step: Self) {
+        self.changes.extend(step.changes);
+        self.next = step.next;
+        self.next_page = step.next_page.or(self.next_page.take()).filter(|_| self.next.is_some());
+    }
 }
 
 /// Sorts changes as HDFS does, and turns them to the direction of the request.

@@ -91,9 +91,16 @@ impl Diff<'_> {
         let mut room = Room::take(self.client).await;
         let is_full = |room: &Room| room.entries >= limit || room.path_bytes >= PAGE_BYTES;
         let page = self.collect(&mut room, cursor, limit.min(STEP), PAGE_TIME, is_full).await?;
+        if !page.may_end() {
+            let message = format!(
+                "{} had too many entries between the two snapshots; compare closer ones",
+                self.path
+            );
+            return Err(FsError::new(ErrorKind::Io, message));
+        }
         let mut listing = ListingPage {
             is_from_earlier: page.is_from_earlier,
-            cursor: page.next.unwrap_or_default(),
+            cursor: page.next_page.unwrap_or_default(),
             ..ListingPage::default()
         };
         for Change { kind, path, target, inode, is_directory, directory, .. } in page.changes {
@@ -120,7 +127,7 @@ impl Diff<'_> {
         let started = Instant::now();
         let mut all = self.step(room, cursor, budget).await?;
         while !is_full(room)
-            && started.elapsed() < time
+            && started.elapsed() < (if all.may_end() { time } else { MAX_TIME })
             && let Some(cursor) = all.next.take()
         {
             tokio::task::yield_now().await;
@@ -129,8 +136,7 @@ impl Diff<'_> {
                 let message = format!("{} or its snapshots were replaced; retry", self.path);
                 return Err(FsError::new(ErrorKind::Retriable, message));
             }
-            all.changes.extend(more.changes);
-            all.next = more.next;
+            all.append(more);
         }
         Ok(all)
     }

@@ -14,6 +14,8 @@ use crate::files::reader::Scope;
 const PAGE: usize = 100;
 const PAGE_BYTES: usize = 256 << 10;
 const PAGE_TIME: Duration = Duration::from_millis(100);
+/// The time for a page that finds only names of other times, at which it cannot end.
+const MAX_TIME: Duration = Duration::from_millis(500);
 /// Rows that are compared together.
 const BATCH: usize = 100;
 
@@ -65,16 +67,18 @@ pub(crate) fn page(at: Scope<'_, '_>, query: &Query) -> Result<Value, Failure> {
     let Query { from, to, cursor } = query;
     let read = |cursor: &str| at.view.snapshot_diff(at.caller, at.path, from, to, cursor, BATCH);
     let started = Instant::now();
-    let DiffPage { paths, is_from_earlier, mut changes, mut next, .. } = read(cursor)?;
-    while changes.len() < PAGE
-        && changes.iter().map(Change::path_bytes).sum::<usize>() < PAGE_BYTES
-        && started.elapsed() < PAGE_TIME
-        && let Some(cursor) = next.take()
+    let mut all = read(cursor)?;
+    while all.changes.len() < PAGE
+        && all.changes.iter().map(Change::path_bytes).sum::<usize>() < PAGE_BYTES
+        && started.elapsed() < (if all.may_end() { PAGE_TIME } else { MAX_TIME })
+        && let Some(cursor) = all.next.take()
     {
-        let more = read(&cursor)?;
-        changes.extend(more.changes);
-        next = more.next;
+        all.append(read(&cursor)?);
     }
+    if !all.may_end() {
+        return Err(invalid("Too many entries have come and gone. Use hdfs snapshotDiff.").into());
+    }
+    let DiffPage { paths, is_from_earlier, changes, next_page: next, .. } = all;
     let changes = report(changes, is_from_earlier).into_iter();
     let changes = Vec::from_iter(changes.map(|one| describe(&paths, is_from_earlier, &one)));
     Ok(json!({"changes": changes, "next": next}))

@@ -39,13 +39,22 @@ pub(super) struct Comparison<'a, R: ?Sized> {
     /// Besides that of the sides.
     work: usize,
     pub cursor: Cursor,
+    /// The last cursor of this step whose name the caller may see. No change was found after it.
+    pub public: Option<Cursor>,
     pub changes: Vec<Change>,
 }
 
 impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
     pub fn resume([earlier, later]: [Side<'a, R>; 2], cursor: Cursor) -> Result<Self, Failure> {
-        let mut new =
-            Self { earlier, later, stayed: HashMap::new(), work: 0, cursor, changes: Vec::new() };
+        let mut new = Self {
+            earlier,
+            later,
+            stayed: HashMap::new(),
+            work: 0,
+            cursor,
+            public: None,
+            changes: Vec::new(),
+        };
         // Otherwise the answers to invented cursors would spell the names in a hidden directory.
         if let Some(id) = new.cursor.inode() {
             new.enter(id)?;
@@ -99,16 +108,20 @@ impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
         let found = row_at(&position).and_then(|row| Some((inode_of(&row)?, row)));
         let (id, row) = found.ok_or_else(|| keys::corrupt(&position, "no row".into()))?;
         self.cursor.advance(position);
-        if !self.enter(id)? {
-            return Ok(());
+        if self.enter(id)? {
+            if row[0] == table::DENTRY {
+                let values = self.values(&row)?;
+                // The name is from another time, at which the directory may have been closed.
+                if values.iter().all(Option::is_none) && !self.later.caller.superuser {
+                    return Ok(());
+                }
+                self.compare_entry(id, &row, values)?;
+            } else if self.cursor.is_reported || self.is_modified(id, &row, between)? {
+                self.report(id)?;
+                self.cursor.pass_inode();
+            }
         }
-        if row[0] == table::DENTRY {
-            return self.compare_entry(id, &row);
-        }
-        if self.cursor.is_reported || self.is_modified(id, &row, between)? {
-            self.report(id)?;
-            self.cursor.pass_inode();
-        }
+        self.public = Some(self.cursor.clone());
         Ok(())
     }
 
@@ -165,8 +178,12 @@ impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
         Ok(())
     }
 
-    fn compare_entry(&mut self, directory: u64, row: &[u8]) -> Result<(), Failure> {
-        let [old, new] = self.values(row)?;
+    fn compare_entry(
+        &mut self,
+        directory: u64,
+        row: &[u8],
+        [old, new]: [Option<Bytes>; 2],
+    ) -> Result<(), Failure> {
         if old == new {
             return Ok(());
         }

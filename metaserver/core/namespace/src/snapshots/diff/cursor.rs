@@ -15,6 +15,7 @@ pub(super) const TABLES: [u8; 6] =
 /// Sorts after the end of each key of an xattr or a block.
 const END: [u8; 5] = [u8::MAX; 5];
 
+#[derive(Clone)]
 pub(super) struct Cursor {
     /// Of the last row that was compared; see [`row_at`].
     pub position: Vec<u8>,

@@ -88,6 +88,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             root: top.root_path,
             is_from_earlier: from < to,
             next: has_more.then(|| comparison.cursor.to_text()),
+            next_page: comparison.public.filter(|_| has_more).as_ref().map(Cursor::to_text),
             changes: comparison.changes,
         })
     }

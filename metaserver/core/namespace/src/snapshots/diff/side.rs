@@ -28,7 +28,7 @@ struct Place {
 
 pub(super) struct Side<'a, R: ?Sized> {
     pub rows: Version<'a, R>,
-    caller: &'a Caller,
+    pub caller: &'a Caller,
     top: u64,
     /// The path of the top in errors.
     top_path: String,

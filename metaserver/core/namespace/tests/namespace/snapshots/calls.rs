@@ -272,6 +272,38 @@ fn neither_a_diff_nor_its_cursors_and_errors_have_a_hidden_name() {
 }
 
 #[test]
+fn the_cursor_for_a_client_has_no_name_of_another_time() {
+    let mut fs = with_root();
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(chmod("/r", 0o700));
+    let names = ["a", "b", "c", "d"];
+    for name in names {
+        fs.must(mkdirs(&format!("/r/{name}secret")));
+    }
+    fs.must(create_snapshot("/r", "closed"));
+    for name in names {
+        fs.must(rename(&format!("/r/{name}secret"), &format!("/r/{name}"), RenameMode::NoReplace));
+    }
+    fs.must(chmod("/r", 0o755));
+    let ann = fs.settings.caller("ann");
+    for budget in 1..4 {
+        let step = |at: &str| fs.view().snapshot_diff(&ann, "/r", "s", "", at, budget).unwrap();
+        let (mut next, mut paths) = (Some(String::new()), Vec::new());
+        while let Some(cursor) = next {
+            assert!(!cursor.contains("736563726574"), "{cursor}");
+            let mut page = step(&cursor);
+            while !page.may_end() {
+                let more = step(page.next.as_ref().unwrap());
+                page.append(more);
+            }
+            paths.extend(page.changes.into_iter().map(|change| change.path));
+            next = page.next_page;
+        }
+        assert_eq!(paths, ["", "a", "b", "c", "d"]);
+    }
+}
+
+#[test]
 fn a_diff_in_pages_is_complete_while_a_snapshot_between_its_ends_is_merged() {
     let mut fs = with_root();
     fs.must(create_snapshot("/r", "first"));
