@@ -30,6 +30,8 @@ pub(super) struct Side<'a, R: ?Sized> {
     pub rows: Version<'a, R>,
     pub caller: &'a Caller,
     top: u64,
+    /// The number of directories below the top.
+    directories: u64,
     /// The path of the top in errors.
     top_path: String,
     /// The inodes that were looked for, with their places if they are in the tree.
@@ -49,7 +51,7 @@ impl<'a, R: Rows + ?Sized> Side<'a, R> {
     /// A version that lacks the compared directory.
     pub fn empty(rows: Version<'a, R>, caller: &'a Caller) -> Self {
         let (top_path, places) = Default::default();
-        Self { rows, caller, top: 0, top_path, places, last: None, work: 0 }
+        Self { rows, caller, top: 0, directories: 0, top_path, places, last: None, work: 0 }
     }
 
     pub fn new(
@@ -60,6 +62,7 @@ impl<'a, R: Rows + ?Sized> Side<'a, R> {
     ) -> Result<Self, RowsError> {
         let mut side = Self { top, top_path, ..Self::empty(rows, caller) };
         let inode = side.inode(top)?;
+        side.directories = inode.directory().map_or(0, |body| body.below.directories);
         side.places.insert(top, Some(side.place_of(&inode)));
         Ok(side)
     }
@@ -100,6 +103,12 @@ impl<'a, R: Rows + ?Sized> Side<'a, R> {
             // Rows of inodes that the version lacks may form a cycle.
             self.places.insert(id, None);
             let Some(inode) = self.read(id)? else { break };
+            // The top contains no tree that is as large as its own.
+            if chain.len() >= path::MAX_PATH_DEPTH
+                && inode.directory().is_some_and(|body| body.below.directories >= self.directories)
+            {
+                break;
+            }
             chain.push((id, self.place_of(&inode)));
             id = inode.parent;
             if inode.id == wanted {

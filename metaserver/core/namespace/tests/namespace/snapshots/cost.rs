@@ -132,6 +132,27 @@ fn a_diff_below_renamed_trees_is_complete_and_each_step_has_few_bytes() {
 }
 
 #[test]
+fn a_tree_that_is_too_deep_does_not_fail_the_diff_of_its_neighbour() {
+    let mut fs = with_root();
+    fs.must(mkdirs("/r/0"));
+    fs.must(mkdirs("/r/own"));
+    fs.must(create_snapshot("/r", "a"));
+    for tree in 0..17 {
+        let below = format!("/r/{}{}", tree + 1, "/d".repeat(950));
+        fs.must(mkdirs(&below));
+        fs.must(rename(&format!("/r/{tree}"), &format!("{below}/t"), RenameMode::NoReplace));
+    }
+    fs.must(rename("/r/17", "/r/deep", RenameMode::NoReplace));
+    fs.must(create_snapshot("/r", "b"));
+    // A cursor makes the diff look for the deepest inode, as a change of it would.
+    let cursor = format!("{:016x}0100", fs.status("/r/.snapshot/a/0").unwrap().inode);
+    fs.must(chmod("/r/own", 0o555));
+    let diff = |path| fs.view().snapshot_diff(&fs.hdfs(), path, "b", "", &cursor, 200);
+    assert_eq!(diff("/r/own").unwrap().changes.len(), 1);
+    assert!(format!("{:?}", diff("/r/deep")).contains("levels deep"));
+}
+
+#[test]
 fn a_step_of_a_diff_does_not_seek_for_each_of_many_snapshots() {
     let (mut fs, count) = (with_root(), 1500);
     let name = |number: usize| format!("{number:0200}");
