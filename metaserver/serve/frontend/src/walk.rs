@@ -21,6 +21,8 @@ use crate::backend::{Backend, CommittedView};
 
 /// A step ends when it has read about this many rows.
 const STEP_ROWS: usize = 2000;
+/// In a deep tree it reads so many for each level, since the next step resolves all levels again.
+const LEVEL_ROWS: usize = 4;
 
 /// Bytes of names that count as a further row. This limits the memory of a step.
 const ROW_BYTES: usize = 256;
@@ -222,8 +224,9 @@ impl Cursor<'_, '_> {
         }
         self.resolve()?;
         // At least half of the rows are read for new entries.
-        let limit = self.rows + STEP_ROWS.max(self.rows);
-        while self.rows < limit {
+        let (start, mut budget) = (self.rows, STEP_ROWS.max(self.rows));
+        while self.rows < start + budget {
+            budget = budget.max(LEVEL_ROWS * self.levels.len().min(MAX_LEVELS));
             if self.levels.len() > MAX_LEVELS && !self.caller.superuser {
                 let message = format!(
                     "{} is too deep: only a superuser can check more than {MAX_PATH_DEPTH} levels",

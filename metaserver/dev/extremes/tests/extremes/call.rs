@@ -24,10 +24,6 @@ pub struct Call {
 }
 
 impl Call {
-    pub fn has_steps(&self) -> bool {
-        self.name == "GET /fsck" || self.name.to_lowercase().contains("diff")
-    }
-
     pub fn accepts(&self, answer: &Answer, shape: Shape) -> bool {
         let Err(error) = answer else { return self.fails_with.is_none() };
         self.fails_with.is_some_and(|part| error.contains(part))

@@ -19,16 +19,13 @@ pub struct Cost {
     pub bytes: u64,
     /// The bytes of the answer or the error.
     pub answer: u64,
-    /// The call works in steps, each of which may spend half of its work on finding its position.
-    pub has_steps: bool,
 }
 
 impl Cost {
     pub fn allows(&self, large: &Self) -> bool {
         let excess = large.answer.saturating_sub(10 * self.answer);
-        let factor = if self.has_steps { 2 } else { 1 };
-        large.rows <= factor * ROW_GROWTH * self.rows + EXTRA_ROWS
-            && large.bytes <= factor * BYTE_GROWTH * self.bytes + ANSWER_COPIES * excess
+        large.rows <= ROW_GROWTH * self.rows + EXTRA_ROWS
+            && large.bytes <= BYTE_GROWTH * self.bytes + ANSWER_COPIES * excess
     }
 }
 

@@ -92,12 +92,7 @@ impl Member {
             Err(error) => address == self.config.admin && error.starts_with("401"),
         };
         assert!(is_expected, "{method} {path}: {answer:?}");
-        Cost {
-            rows: 0,
-            has_steps: false,
-            bytes: OTHERS.bytes() - before,
-            answer: answer.unwrap_or(0) as u64,
-        }
+        Cost { rows: 0, bytes: OTHERS.bytes() - before, answer: answer.unwrap_or(0) as u64 }
     }
 }
 

@@ -160,7 +160,6 @@ impl Server {
             Request::Http { method, target } => self.http.call(self.web, method, target).await,
         };
         let cost = Cost {
-            has_steps: call.has_steps(),
             rows: self.backend.used_rows() - used,
             bytes: self.allocated.bytes() - allocated,
             answer: answer.as_ref().map_or_else(String::len, |bytes| *bytes) as u64,

@@ -72,15 +72,16 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let (mut comparison, budget) = (Comparison::resume(sides, cursor)?, budget.max(1));
         let Found { positions, mut has_more } =
             between.rows_after(&comparison.cursor.position, budget)?;
-        let mut limit = None;
+        // The longest way to an inode does not count, since the next step may have to repeat it.
+        let (mut longest, limit) = (comparison.work(), budget.saturating_mul(ROW_WORK));
         for position in positions {
-            if limit.is_some_and(|limit| comparison.work() > limit) {
+            let before = comparison.work();
+            if before - longest > limit {
                 has_more = true;
                 break;
             }
             comparison.visit(position, &between)?;
-            // Otherwise the way to a deep directory would leave nothing for its entries.
-            limit.get_or_insert(comparison.work().saturating_add(budget.saturating_mul(ROW_WORK)));
+            longest = longest.max(comparison.work() - before);
         }
         Ok(DiffPage {
             versions: snapshots.map(|snapshot| FileRef { inode: top.id, snapshot }),
