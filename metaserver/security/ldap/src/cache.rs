@@ -9,11 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
+use metafs_load::{Gate, on_behalf};
 use metafs_namespace::caller::UNKNOWN_GROUPS;
 use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 
 const CACHE_BYTES: u64 = 32 << 20;
@@ -83,8 +84,8 @@ pub struct GroupCache {
     lifetimes: Lifetimes,
     entries: Cache<String, Entry, Bytes>,
     searches: Mutex<HashMap<String, Outcome>>,
-    connections: Semaphore,
-    inquiries: Semaphore,
+    connections: Gate,
+    inquiries: Gate,
 }
 
 impl GroupCache {
@@ -100,8 +101,8 @@ impl GroupCache {
             lifetimes,
             entries: Cache::with_weighter(EXPECTED_USERS, CACHE_BYTES, Bytes),
             searches: Mutex::default(),
-            connections: Semaphore::new(MAX_CONNECTIONS),
-            inquiries: Semaphore::new(MAX_INQUIRIES),
+            connections: Gate::new(MAX_CONNECTIONS),
+            inquiries: Gate::new(MAX_INQUIRIES),
         })
     }
 
@@ -131,7 +132,7 @@ impl GroupCache {
         if let Some(entry) = self.entries.peek(user).filter(|old| Instant::now() < old.expires_at) {
             return Some(entry.groups);
         }
-        let _connection = timeout(self.lifetimes.search, self.inquiries.acquire()).await.ok()?;
+        let _connection = timeout(self.lifetimes.search, self.inquiries.enter()).await.ok()?;
         Some(self.search(user).await.map_or_else(|_| unknown(), Groups::from))
     }
 
@@ -163,13 +164,13 @@ impl GroupCache {
         }
         let (sender, outcome) = watch::channel(None);
         searches.insert(user.to_owned(), outcome.clone());
-        tokio::spawn(self.clone().refresh(user.to_owned(), sender));
+        tokio::spawn(on_behalf(self.clone().refresh(user.to_owned(), sender)));
         Some(outcome)
     }
 
     async fn refresh(self: Arc<Self>, user: String, sender: watch::Sender<Option<Groups>>) {
         // The wait for a connection has no timeout, so that a queue is never taken for a failure.
-        let _connection = self.connections.acquire().await;
+        let _connection = self.connections.enter().await;
         if sender.is_closed() {
             // It was forgotten, and no call waits for it.
             return;
@@ -189,8 +190,10 @@ impl GroupCache {
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
     use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
+    use metafs_load::{Lane, Load};
     use tokio::time::sleep;
 
     use super::*;
@@ -276,6 +279,15 @@ mod tests {
         assert_eq!(server.searches.load(Relaxed), MAX_CONNECTIONS);
         sleep(SECOND * 5 * (MAX_SEARCHES / MAX_CONNECTIONS) as u32).await;
         assert!(cache.searches.lock().is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_searches_of_one_user_leave_connections_for_another() {
+        let ((cache, _), load) = (cache(), Arc::new(Load::default()));
+        let many = async { (0..200).filter_map(|it| cache.start_search(&it.to_string())).count() };
+        assert_eq!(load.share(Lane::Calls, "proxy").run(pin!(many)).await.0, 200);
+        let (groups, _) = load.share(Lane::Calls, "ann").run(pin!(cache.groups("ann"))).await;
+        assert!(is_answer(&groups));
     }
 
     #[tokio::test(start_paused = true)]
