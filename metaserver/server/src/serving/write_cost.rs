@@ -17,7 +17,13 @@ pub(crate) async fn admit(
     caller: &Caller,
     mutation: &Mutation,
 ) -> WritePermit {
-    let (lane, extra) = estimate(mutation, |path| levels(server, path));
+    // The path of a writer may be outdated or invented.
+    let written = mutation.written_file().map_or(0, |(inode, path)| {
+        let real =
+            server.node().and_then(|node| node.try_view(|view| view.depth_of(inode).ok())?.ok()?);
+        real.unwrap_or_else(|| levels(server, path))
+    });
+    let (lane, extra) = estimate(mutation, written, |path| levels(server, path));
     server.load().share(lane, &caller.user).admit_write(extra).await
 }
 
@@ -32,22 +38,18 @@ fn levels(server: &ServerState, given: &str) -> usize {
     real.map_or(MAX_PATH_DEPTH, |real| count(&real))
 }
 
-/// Returns the lane of a write, and for how many further small writes it counts.
-fn estimate(mutation: &Mutation, levels: impl Fn(&str) -> usize) -> (Lane, u32) {
+/// Returns the lane of a write, and for how many further small writes it counts. `written` is
+/// the depth of its open file.
+fn estimate(mutation: &Mutation, written: usize, levels: impl Fn(&str) -> usize) -> (Lane, u32) {
     let depth = |path: &String| levels(path) / COMPONENTS_PER_WRITE;
     let own = match mutation {
         Mutation::RenewLease { .. } => return (Lane::Urgent, 0),
-        Mutation::PutFile { content, .. } | Mutation::SetXAttr { value: content, .. } => {
-            content.len() / BYTES_PER_WRITE
-        }
-        Mutation::Complete { path, content, .. } => depth(path) + content.len() / BYTES_PER_WRITE,
-        Mutation::AddBlock { path, .. }
-        | Mutation::AbandonBlock { path, .. }
-        | Mutation::CompleteBlocks { path, .. }
-        | Mutation::SyncBlock { path, .. } => depth(path),
+        Mutation::PutFile { content, .. }
+        | Mutation::Complete { content, .. }
+        | Mutation::SetXAttr { value: content, .. } => content.len() / BYTES_PER_WRITE,
         Mutation::Concat { target, sources } => depth(target) + sources.len(),
         _ => 0,
     };
-    let extra = own + mutation.paths().map(depth).sum::<usize>();
+    let extra = own + written / COMPONENTS_PER_WRITE + mutation.paths().map(depth).sum::<usize>();
     (Lane::Calls, u32::try_from(extra).unwrap_or(u32::MAX))
 }

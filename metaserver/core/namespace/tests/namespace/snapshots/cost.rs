@@ -146,6 +146,9 @@ fn a_tree_that_is_too_deep_does_not_fail_the_diff_of_its_neighbour() {
     fs.must(create_snapshot("/r", "b"));
     // A cursor makes the diff look for the deepest inode, as a change of it would.
     let cursor = format!("{:016x}0100", fs.status("/r/.snapshot/a/0").unwrap().inode);
+    let depths = ["/r/own", "/r/.snapshot/a/0"]
+        .map(|path| fs.view().depth_of(fs.status(path).unwrap().inode).unwrap());
+    assert_eq!(depths, [2, 1000]);
     fs.must(chmod("/r/own", 0o555));
     let diff = |path| fs.view().snapshot_diff(&fs.hdfs(), path, "b", "", &cursor, 200);
     assert_eq!(diff("/r/own").unwrap().changes.len(), 1);
