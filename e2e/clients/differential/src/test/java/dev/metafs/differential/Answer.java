@@ -13,6 +13,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.hadoop.fs.XAttr;
 import org.apache.hadoop.fs.permission.AclEntry;
@@ -33,9 +34,13 @@ final class Answer {
   /** The name of a snapshot for which the client gave none. */
   private static final Pattern TIME_AS_NAME = Pattern.compile("s\\d{8}-\\d{6}[.]\\d{3}");
 
+  private static final Pattern UNREADABLE =
+      Pattern.compile("access=READ, inode=\\W*?(/[^\"\\\\]*)");
+
   private final Map<String, String> fields = new TreeMap<>();
   private final NavigableMap<Long, String> calls;
   private boolean metStickyBit;
+  private String unreadable;
 
   /** A time is shown as the call in which it falls. This map has them by their start. */
   Answer(NavigableMap<Long, String> calls) {
@@ -50,7 +55,19 @@ final class Answer {
     return fields.getOrDefault("outcome", "").contains("Quota");
   }
 
+  /** Whether this denies a directory below the top, of which the other diff shows nothing. */
+  boolean deniesUnchanged(String top, Answer diff) {
+    if (unreadable == null || top.equals(unreadable) || diff.hasFailed()) {
+      return false;
+    }
+    String relative = unreadable.replaceFirst("^" + Pattern.quote(top + "/"), "./");
+    Pattern shown = Pattern.compile(" " + Pattern.quote(relative) + "[/ \\]]");
+    return diff.fields.keySet().stream().noneMatch(shown.asPredicate());
+  }
+
   void fail(Throwable error) {
+    Matcher denial = UNREADABLE.matcher(String.valueOf(error.getMessage()));
+    unreadable = denial.find() ? denial.group(1).replaceFirst("/[.]snapshot/[^/]+", "") : null;
     metStickyBit = String.valueOf(error.getMessage()).contains("by sticky bit");
     String name =
         error instanceof RemoteException remote
