@@ -7,7 +7,8 @@ use futures::future::join_all;
 use metafs_admin_api::{Done, ErrorCode, Format, FormatRange, FormatRequest};
 use metafs_consensus::Peer;
 use metafs_consensus::net::protocol::too_old;
-use metafs_namespace::Op;
+use metafs_namespace::features::WRITER_HOST;
+use metafs_namespace::{Op, read_state};
 
 use super::{AdminError, AdminState, done, parse};
 use crate::replica::Replica;
@@ -30,7 +31,20 @@ pub async fn put(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Do
         return Err(AdminError::new(ErrorCode::Conflict, message));
     }
     check_known(version)?;
+    let Ok(Ok(state)) = node.view(|view| read_state(view.rows())) else {
+        return Err(AdminError::new(ErrorCode::Unavailable, "the store cannot be read"));
+    };
+    if state.is_following && state.import.is_some() && converts_differently(present, version) {
+        let message = "the import of an HDFS image is incomplete, and could not continue after the \
+                       raise. Complete it with `metactl move-in import` first";
+        return Err(AdminError::new(ErrorCode::Conflict, message));
+    }
     raise(&admin, version, &ask_members(node).await?).await
+}
+
+/// Whether an HDFS image becomes other rows in the two formats.
+fn converts_differently(one: Format, other: Format) -> bool {
+    one.has(WRITER_HOST) != other.has(WRITER_HOST)
 }
 
 /// Gives a cluster without settings its first format: `wanted`, or the newest of all members.
