@@ -265,7 +265,7 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             | Op::AtMostOnce(_, caller, _)
             | Op::RemoveSubtree { caller, .. } = &command.op
             {
-                self.count_events(&caller.user, 0)?;
+                self.count_events(&caller.user, Some(caller.superuser), 0)?;
             }
         }
         match result {

@@ -276,7 +276,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn new_inode(&mut self, inode: Arc<Inode>) {
         self.size += inode.size();
         self.journal.iter_mut().for_each(|journal| journal.inode(inode.id, &None));
-        self.writes.inode(inode.id, None);
+        if !inode.is_directory() {
+            self.writes.inode(inode.id, None);
+        }
         self.inodes.insert(inode.id, Slot::written(None, Some(inode)));
     }
 

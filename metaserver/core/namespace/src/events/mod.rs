@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 use crate::acl::AclEntry;
 use crate::xattr::XAttrName;
 
-/// A change of the namespace. Paths are real ones, and times are ms since the epoch.
+/// A change of the namespace. Times are ms since the epoch. Paths are real ones, unless
+/// [`crate::user_limits`] has replaced a very long one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     Create {

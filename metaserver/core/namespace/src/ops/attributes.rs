@@ -106,6 +106,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         {
             self.overlay.edit(id)?.atime = now;
             self.emit_for(id, |path, _, _| Event::Times { path, mtime: None, atime: Some(now) })?;
+            self.count_events_of_file(id, 0)?;
         }
         Ok(Reply::Done)
     }

@@ -326,9 +326,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 };
                 let first_event = self.events.len();
                 self.release_file(holder, id)?;
-                if let Some(file) = self.overlay.inode(id)? {
-                    self.count_events(&file.owner, first_event)?;
-                }
+                self.count_events_of_file(id, first_event)?;
                 done += 1;
             }
         }

@@ -9,17 +9,12 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use smol_str::SmolStr;
 
-use super::UserLimit;
 use crate::batch::Batch;
 use crate::error::RowsError;
-use crate::events::Event;
 use crate::inode::Inode;
 use crate::keys::{self, ACCOUNT_PREFIX, table};
 use crate::rows::Rows;
 use crate::snapshots::is_holder;
-
-/// So many bytes of each event do not count. Usual paths are far shorter.
-const FREE_EVENT_BYTES: usize = 2048;
 
 const HOUR_MS: u128 = 3_600_000;
 
@@ -62,6 +57,11 @@ impl Account {
         let passed = u128::try_from(now_ms.saturating_sub(self.events_ms)).unwrap_or(0);
         let expired = u64::try_from(passed * u128::from(limit) / HOUR_MS).unwrap_or(u64::MAX);
         self.event_bytes.saturating_sub(expired)
+    }
+
+    pub(super) fn add_event_bytes(&mut self, bytes: u64, now_ms: i64, limit: u64) {
+        self.event_bytes = self.event_bytes_at(now_ms, limit).saturating_add(bytes);
+        self.events_ms = now_ms;
     }
 }
 
@@ -172,24 +172,6 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         writes.files.clear();
         writes.contents.clear();
         self.overlay.writes = writes;
-        Ok(())
-    }
-
-    /// Counts the command's events from the position `first` on for `user`.
-    #[inline]
-    pub(crate) fn count_events(&mut self, user: &str, first: usize) -> Result<(), RowsError> {
-        let excess = |(at, event): (usize, &Event)| {
-            let previous = at.checked_sub(1).map_or("", |at| self.events[at].path());
-            event.bytes_of_names(previous).saturating_sub(FREE_EVENT_BYTES) as u64
-        };
-        let bytes: u64 = self.events.iter().enumerate().skip(first).map(excess).sum();
-        if let Some(settings) = self.settings().filter(|_| bytes > 0 && self.state.census.is_some())
-        {
-            let (now_ms, limit) = (self.now(), UserLimit::LargeEvents.value(settings));
-            let account = self.account(Holder::User(user.into()))?;
-            account.event_bytes = account.event_bytes_at(now_ms, limit).saturating_add(bytes);
-            account.events_ms = now_ms;
-        }
         Ok(())
     }
 

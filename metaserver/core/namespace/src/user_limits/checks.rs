@@ -1,6 +1,7 @@
 //! Refuses the calls that would take a holder above an enforced limit.
 
 use super::accounts::Holder;
+use super::events::waits_for_events;
 use super::{UserLimit, max_snapshots};
 use crate::batch::{Actor, Batch};
 use crate::command::Mutation;
@@ -23,28 +24,6 @@ fn refuse(
     let (unit, names) = (limit.unit(), names_of(limit));
     let message = format!("User {user} has {used} {unit}, and the limit is {most} ({names})");
     fail(ErrorKind::Io, format!("{message}. {advice}"))
-}
-
-/// Whether a mutation has events, and neither deletes data nor finishes a write.
-fn waits_for_events(mutation: &Mutation) -> bool {
-    matches!(
-        mutation,
-        Mutation::Mkdirs { .. }
-            | Mutation::PutFile { .. }
-            | Mutation::Create { .. }
-            | Mutation::Append { .. }
-            | Mutation::AppendNewBlock { .. }
-            | Mutation::Rename { .. }
-            | Mutation::Truncate { length: 1.., .. }
-            | Mutation::Concat { .. }
-            | Mutation::SetPermission { .. }
-            | Mutation::SetOwner { .. }
-            | Mutation::SetTimes { .. }
-            | Mutation::SetReplication { .. }
-            | Mutation::ModifyAcl { .. }
-            | Mutation::SetXAttr { .. }
-            | Mutation::RemoveXAttr { .. }
-    )
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -106,7 +85,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(());
         }
         let advice = "Very long paths or ACLs cause them. The count falls by the limit in each \
-                      hour. Deletions with -skipTrash still work";
+                      hour. Deletions and shorter paths still work";
         refuse(UserLimit::LargeEvents, user, [used, most], advice)
     }
 

@@ -6,11 +6,13 @@
 //!
 //! - `accounts` counts what each holder has, from the rows that commands write.
 //! - `census` adds the rows that existed before the counting began.
+//! - `events` counts large events, and shortens those of calls that must not fail.
 //! - `checks` refuses calls, and `report` finds the holders above a limit.
 
 pub(crate) mod accounts;
 pub(crate) mod census;
 mod checks;
+mod events;
 mod report;
 
 pub use self::report::{Excess, excesses};

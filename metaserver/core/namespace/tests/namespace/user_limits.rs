@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use metafs_namespace::command::{CreateOptions, IfExists};
+use metafs_namespace::command::{CreateOptions, IfExists, RenameMode};
 use metafs_namespace::inode::Inode;
 use metafs_namespace::keys::{self, ACCOUNT_PREFIX, table};
 use metafs_namespace::settings::{BackupMode, EventSettings};
 use metafs_namespace::snapshots::{SnapshotOp, is_holder};
 use metafs_namespace::user_limits::excesses;
-use metafs_namespace::{Format, MemoryRows, Mutation, Op, Reply, Settings, read_state};
+use metafs_namespace::{
+    Batch, Command, Format, MemoryRows, Mutation, Op, Reply, Settings, read_state,
+};
 
 use crate::fs::*;
 use crate::wishes::{in_mode, load, set};
@@ -152,9 +154,13 @@ fn with_events() -> Settings {
     }
 }
 
+fn long_path(end: &str) -> String {
+    format!("/bob{}{end}", format!("/{}", "€".repeat(85)).repeat(90))
+}
+
 /// Lets bob send small requests with over 1 MiB of events. Returns whether one was refused.
 fn flood(fs: &mut Fs) -> bool {
-    let path = format!("/bob{}", format!("/{}", "€".repeat(85)).repeat(90));
+    let path = long_path("");
     fs.must(mkdirs(&path));
     fs.must(chown(&path, "bob"));
     let by_id = format!("/.reserved/.inodes/{}", fs.status(&path).unwrap().inode);
@@ -172,9 +178,45 @@ fn large_events_stop_only_their_user_for_a_while_and_no_deletion() {
     fs.now -= 10_000;
     bob_may(fs, [close, delete("/bob/f", false)]);
     fs.as_user("ann", mkdirs("/ann/d")).unwrap();
-    bob_fails_with(fs, mkdirs("/bob/d"), "bytes of large events");
+    bob_fails_with(fs, mkdirs(&long_path("/d")), "bytes of large events");
     fs.now += 600_000;
-    bob_may(fs, [mkdirs("/bob/d")]);
+    bob_may(fs, [mkdirs(&long_path("/d"))]);
+}
+
+#[test]
+fn above_the_limit_of_events_short_paths_and_the_trash_work() {
+    let fs = &mut with_homes(Format::V6, with_events());
+    let (file, trash) = (long_path("/f"), format!("/user/bob/.Trash/Current{}", long_path("")));
+    for mutation in [mkdirs("/user/bob"), chown("/user/bob", "bob"), put(&file, "")] {
+        fs.must(mutation);
+    }
+    assert!(flood(fs));
+    fs.now -= 10_000;
+    let moved = format!("{trash}/f");
+    bob_may(fs, [put("/bob/f", ""), mkdirs(&trash), rename(&file, &moved, RenameMode::ToTrash)]);
+    for dst in [file, format!("{trash}/g")] {
+        bob_fails_with(fs, rename(&moved, &dst, RenameMode::ToTrash), "bytes of large events");
+    }
+}
+
+#[test]
+fn above_the_limit_events_that_cannot_be_refused_name_their_directory_by_its_id() {
+    let (fs, file) = (&mut with_homes(Format::V6, with_events()), long_path("/f"));
+    for mutation in [create(&file), chown(&file, "bob"), chown(&long_path(""), "bob")] {
+        fs.must(mutation);
+    }
+    let path_of = |fs: &Fs, op| {
+        let mut batch = Batch::new(&fs.rows).unwrap();
+        batch.apply(&Command { time_ms: fs.now, op }).unwrap().unwrap();
+        batch.take_events()[0].path().to_owned()
+    };
+    let ops = [complete(fs, &file, ""), delete(&file, false)]
+        .map(|mutation| Op::Client(fs.settings.caller("bob"), mutation));
+    assert_eq!(ops.clone().map(|op| path_of(fs, op)), [file.as_str(); 2]);
+    assert!(flood(fs));
+    let by_id = format!("/.reserved/.inodes/{}/f", fs.status(&long_path("")).unwrap().inode);
+    assert_eq!(ops.map(|op| path_of(fs, op)), [by_id.as_str(); 2]);
+    assert_eq!(path_of(fs, Op::Client(fs.hdfs(), delete(&file, false))), file);
 }
 
 #[test]
@@ -194,7 +236,7 @@ fn a_default_only_warns_after_a_raise_an_import_a_restore_or_the_removal_of_its_
         assert!(!flood(fs));
         assert_eq!(above(fs), [("user bob".into(), false)]);
         set(fs, stated.clone());
-        bob_fails_with(fs, mkdirs("/bob/d"), "bytes of large events");
+        bob_fails_with(fs, mkdirs(&long_path("/d")), "bytes of large events");
     }
 }
 

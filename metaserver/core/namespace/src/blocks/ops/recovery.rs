@@ -213,7 +213,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.adopt_replicas(&stored, block.generation_stamp)?;
         }
         if let Some(open) = file.body.lease.filter(|_| stored.is_being_written()) {
+            let first_event = self.events.len();
             self.close_file(&open.holder, id)?;
+            self.count_events_of_file(id, first_event)?;
         }
         if is_kept {
             self.kept_file_changed(&file.inode)?;
