@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::{fail, ids, verify_entry};
 use crate::batch::{Actor, Batch};
+use crate::caller::Caller;
 use crate::command::RenameMode;
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::events::Event;
@@ -15,7 +16,7 @@ use crate::path;
 use crate::path::resolve::{ResolvedPath, lookup_path, not_found, resolve_path};
 use crate::permission::access::Access;
 use crate::permission::{Checks, check_access};
-use crate::quota::usage::{Delta, verify_quota};
+use crate::quota::usage::{Delta, is_overdrawn, verify_quota};
 use crate::reply::Reply;
 use crate::rows::Rows;
 use crate::tiers::TRASH;
@@ -148,7 +149,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let parent_path = path::parent(to.path).unwrap_or("/");
         verify_entry(actor.settings, parent_path, growing, to.name())?;
         let replaced = to.target().cloned();
-        self.verify_room(from, to, source)?;
+        self.verify_room(actor.caller, from, to, source)?;
 
         self.emit(|time_ms| Event::Rename {
             path: from.path.into(),
@@ -165,6 +166,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Checks the quotas of the directories whose counts grow.
     fn verify_room(
         &mut self,
+        caller: &Caller,
         from: &ResolvedPath<'_>,
         to: &ResolvedPath<'_>,
         source: &Inode,
@@ -173,8 +175,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let freed = to.target().map_or(Ok(Delta::NONE), |inode| self.freed_by(inode))?;
         verify_quota(above_to, common, Delta::of(source).plus(freed))?;
         // What a snapshot has counts twice afterwards. That must not stop the steps of a deletion.
+        // But anybody can make a trash, and endless moves would fill the quotas that others share.
+        let is_exempt = || {
+            above_to.iter().any(|directory| directory.name.as_str() == TRASH)
+                && (caller.superuser || !is_overdrawn(&above_to[..common]))
+        };
         if let Some(charge) = self.charge_of_move(source)?
-            && above_to.iter().all(|directory| directory.name.as_str() != TRASH)
+            && !is_exempt()
         {
             let lift = |delta: Delta, above: &[Arc<Inode>]| {
                 above[common..].iter().rfold(delta, |delta, directory| delta.above(directory))

@@ -210,6 +210,27 @@ pub(crate) fn verify_quota(
     Ok(())
 }
 
+/// Whether snapshots count for more than twice a quota of these directories, and twice its tree.
+///
+/// A move to the trash and a checkpoint each count a tree once more. Only repeated moves get further.
+pub(crate) fn is_overdrawn(ancestors: &[Arc<Inode>]) -> bool {
+    let exceeds = |quota: Option<u64>, live: i64, held: i64| {
+        quota.is_some_and(|quota| held > signed(quota).max(live).saturating_mul(2))
+    };
+    ancestors.iter().enumerate().any(|(index, inode)| {
+        let Some(directory) = inode.directory() else { return false };
+        let (live, held, chain) = (Delta::of(inode), Delta::held_by(inode), &ancestors[..=index]);
+        let exceeds_type = || {
+            let counts = live.by_type(chain).into_iter().zip(held.by_type(chain));
+            let mut all = StorageType::ALL.into_iter().zip(counts);
+            all.any(|(kind, (live, held))| exceeds(inode.type_quotas.get(kind), live, held))
+        };
+        exceeds(directory.quota, live.inodes(), held.inodes())
+            || exceeds(directory.space_quota, live.space, held.space)
+            || (!inode.type_quotas.is_empty() && exceeds_type())
+    })
+}
+
 /// The space of each of [`StorageType::ALL`] in the tree of the last inode. The chain starts at the
 /// root.
 pub(crate) fn consumed_by_type(chain: &[Arc<Inode>]) -> [u64; 5] {

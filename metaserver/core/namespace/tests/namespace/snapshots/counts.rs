@@ -173,6 +173,31 @@ fn a_rename_needs_room_for_what_a_snapshot_keeps_unless_it_goes_to_the_trash() {
 }
 
 #[test]
+fn repeated_moves_to_a_trash_cannot_fill_a_quota_further_up() {
+    let (set, keep) = (QuotaChange::Set, || QuotaChange::Keep);
+    for (names, space, moves) in [(set(3), keep(), 7), (keep(), set(100), 3)] {
+        let mut fs = with_root_at(Format::V6);
+        write(&mut fs, "/r/f", 100);
+        fs.must(mkdirs("/r/.Trash"));
+        fs.must(chmod("/r", 0o777));
+        fs.must(chmod("/r/.Trash", 0o777));
+        fs.must(quota("/r", names, space));
+        let to_trash = || rename("/r/f", "/r/.Trash/f", RenameMode::ToTrash);
+        for turn in 0..moves {
+            fs.must(create_snapshot("/r", &turn.to_string()));
+            fs.as_user("alice", to_trash()).unwrap();
+            fs.as_user("alice", rename("/r/.Trash/f", "/r/f", RenameMode::NoReplace)).unwrap();
+        }
+        fs.must(create_snapshot("/r", "last"));
+        let error = fs.as_user("alice", to_trash()).unwrap_err();
+        assert!(error.message.contains("/r is exceeded"), "{error}");
+        // The leader's checkpoints are those of the superuser.
+        fs.must(to_trash());
+        fs.as_user("alice", delete("/r/.Trash/f", false)).unwrap();
+    }
+}
+
+#[test]
 fn during_a_merge_a_count_neither_grows_nor_falls_below_the_final_one() {
     for files in [2_u64, 100] {
         let mut fs = with_root_at(Format::V6);
