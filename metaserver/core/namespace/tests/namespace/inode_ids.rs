@@ -16,7 +16,7 @@ fn imported(source: &Fs, format: Format, now: i64) -> Fs {
     fs
 }
 
-fn restored(source: &Fs, format: Format, now: i64) -> Fs {
+pub fn restored(source: &Fs, format: Format, now: i64) -> Fs {
     let settings = settings(1, TablestoreMode::Recovery, OnRecovered::AsyncUpload);
     let (mut fs, (rows, totals)) = (Fs::formed(Some(format), settings), backup(source));
     fs.now = now;

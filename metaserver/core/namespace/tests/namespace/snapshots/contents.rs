@@ -4,6 +4,7 @@ use metafs_namespace::ErrorKind;
 use metafs_namespace::command::QuotaChange;
 
 use super::*;
+use crate::inode_ids::restored;
 
 fn content(length: u64) -> Vec<u8> {
     Vec::from_iter((0..length).map(|at| (at % 251) as u8))
@@ -83,5 +84,38 @@ fn a_content_that_has_moved_to_a_block_counts_when_that_is_cut() {
         }
         assert_eq!(counts(&fs, "/r")[3], 1000);
         assert_eq!(fs.content("/r/.snapshot/inline/f"), content(1000));
+    }
+}
+
+#[test]
+fn a_restore_keeps_shared_contents_at_each_step_of_a_merge() {
+    let mut source = with_file(Format::V6);
+    let (path, schedule) = (String::from("/r"), String::from("often"));
+    for length in [1000_u64, 800, 600] {
+        let (name, schedule) = (length.to_string(), Some(schedule.clone()));
+        source.must(Mutation::Snapshot(SnapshotOp::Create { path: path.clone(), name, schedule }));
+        source.must(cut(length - 200));
+    }
+    source.must(create_snapshot("/r", "400"));
+    append_inline("/r/f", vec![7; 700], |it| Some(source.must(it)));
+    let all = source.view().scheduled_snapshots(&source.hdfs(), &path).unwrap();
+    let id = all.iter().find(|it| it.name == "800").unwrap().id;
+    source.must(Mutation::Snapshot(SnapshotOp::Expire { path, id, schedule }));
+    let compare = |fs: &Fs| {
+        for length in [1000, 600, 400] {
+            assert_eq!(fs.content(&format!("/r/.snapshot/{length}/f")), content(length));
+        }
+    };
+    let mut is_merging = true;
+    while is_merging {
+        is_merging = source.view().snapshot_counts().unwrap().merging > 0;
+        let mut fs = restored(&source, Format::V6, source.now);
+        compare(&fs);
+        assert_eq!(counts(&fs, "/r"), counts(&source, "/r"));
+        fs.must(cut(0));
+        merge(&mut fs);
+        compare(&fs);
+        assert_eq!(counts(&fs, "/r")[3], 2000);
+        source.apply(Op::MergeSnapshots { max_rows: 1 }).unwrap();
     }
 }

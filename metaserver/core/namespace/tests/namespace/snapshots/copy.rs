@@ -1,12 +1,17 @@
 //! Full copies of trees, as queries show them, and the diff of two copies.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
 
+use bytes::Bytes;
 use metafs_namespace::acl::AclEntry;
-use metafs_namespace::inode::Kind;
+use metafs_namespace::inode::{Dentry, Inode, Kind};
 use metafs_namespace::path::join;
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::xattr::XAttr;
+use metafs_namespace::{Caller, MemoryRows, Rows, RowsError, View};
 
 use crate::fs::Fs;
 
@@ -29,13 +34,57 @@ fn below(path: &str, name: &str) -> String {
     if path.is_empty() { name.into() } else { format!("{path}/{name}") }
 }
 
+/// Rows that decode each live inode and entry once, because every query resolves its whole path.
+pub struct Decoded<'r> {
+    rows: &'r MemoryRows,
+    inodes: RefCell<BTreeMap<u64, Option<Arc<Inode>>>>,
+    entries: RefCell<BTreeMap<u64, Entries>>,
+}
+
+type Entries = BTreeMap<Vec<u8>, Option<Dentry>>;
+
+impl<'r> Decoded<'r> {
+    pub fn new(fs: &'r Fs) -> Self {
+        Self { rows: &fs.rows, inodes: RefCell::default(), entries: RefCell::default() }
+    }
+}
+
+impl Rows for Decoded<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        self.rows.get(key)
+    }
+
+    fn scan(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+    ) -> Result<(), RowsError> {
+        self.rows.scan(prefix, from, visit)
+    }
+
+    fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        let mut known = self.inodes.borrow_mut();
+        Ok(known.entry(id).or_insert_with(|| self.rows.inode(id).unwrap()).clone())
+    }
+
+    fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
+        let mut known = self.entries.borrow_mut();
+        let entry = known.entry(parent).or_default().entry(name.to_vec());
+        Ok(*entry.or_insert_with(|| self.rows.dentry(parent, name).unwrap()))
+    }
+}
+
 /// Copies the tree at `top`, with its files closed at their recorded lengths.
 pub fn copy(fs: &Fs, top: &str) -> Copy {
-    let (view, caller) = (fs.view(), &fs.hdfs());
+    copy_in(&View::new(&Decoded::new(fs)).unwrap(), &fs.hdfs(), top)
+}
+
+pub fn copy_in(view: &View<'_, Decoded<'_>>, caller: &Caller, top: &str) -> Copy {
     let (mut copy, mut pending) = (Copy::new(), vec![(String::new(), 0)]);
     while let Some((relative, parent)) = pending.pop() {
         let path = &if relative.is_empty() { top.to_owned() } else { join(top, &relative) };
-        let status = fs.status(path).expect(path);
+        let status = view.file_status(caller, path).unwrap().expect(path);
         assert_eq!(view.path_of(status.file_ref()).unwrap().as_ref(), Some(path));
         let summary = view.content_summary(caller, path).unwrap();
         let mut node = Node {

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use metafs_namespace::blocks::{Block, BlockOwner, FileBlock, RECOVERY_HOLDER, Target};
 use metafs_namespace::command::{BlockOp, CreateOptions, IfExists, QuotaChange, RenameMode};
 use metafs_namespace::inode::{Kind, Usage};
@@ -11,11 +12,11 @@ use metafs_namespace::path::join;
 use metafs_namespace::settings::{Hours, UndeleteSettings};
 use metafs_namespace::snapshots::{SnapshotOp, is_holder};
 use metafs_namespace::undelete::{Release, Undelete};
-use metafs_namespace::{Command, Format, Mutation, Op, Reply, Settings};
+use metafs_namespace::{Command, Format, Mutation, Op, Reply, Settings, View};
 use proptest::prelude::*;
 use proptest::test_runner::TestRng;
 
-use super::copy::{self, Copy};
+use super::copy::{self, Copy, Decoded};
 use super::*;
 use crate::check;
 use crate::random::{apply_one, config};
@@ -53,6 +54,8 @@ struct Run {
     is_new: bool,
     /// Makes renames more likely.
     more_moves: usize,
+    /// The rows of the trees at the last comparison. Many random commands fail, and change none.
+    compared: Vec<(Vec<u8>, Bytes)>,
 }
 
 fn formed(keeps_deleted: bool) -> Fs {
@@ -331,23 +334,35 @@ impl Run {
     }
 
     fn compare(&mut self) {
+        let rows = self.fs.rows.rows.iter().filter(|(key, _)| key[0] != table::META);
+        let rows = Vec::from_iter(rows.map(|(key, value)| (key.clone(), value.clone())));
+        if std::mem::replace(&mut self.compared, rows) == self.compared {
+            return;
+        }
         if self.is_new {
             self.compare_counts();
         }
         let copies = self.blocks().into_iter().map(|(_, it)| Some((it.block.id, it.copy_of()?.id)));
         self.sources.extend(copies.flatten());
-        let view = self.fs.view();
+        let (rows, caller) = (Decoded::new(&self.fs), self.fs.hdfs());
+        let (view, mut kept) = (View::new(&rows).unwrap(), BTreeMap::new());
         for Taken { root, name, copy, counts } in &self.taken {
             let top = join(root, &format!(".snapshot/{name}"));
-            let found = copy::copy(&self.fs, &top);
-            assert_eq!(self.with_sources(found), self.with_sources(copy.clone()), "{top}");
-            assert_eq!(live_counts(&self.fs, &top)[..3], *counts, "{top}");
+            let found = copy::copy_in(&view, &caller, &top);
+            if found != *copy {
+                assert_eq!(self.with_sources(found), self.with_sources(copy.clone()), "{top}");
+            }
+            let usage = view.find(&caller, &top).unwrap().unwrap().usage();
+            assert_eq!([usage.directories, usage.files, usage.length], *counts, "{top}");
             for node in copy.values() {
                 for (id, length) in &node.blocks {
-                    let stored = view.block_by_id(*id).unwrap().expect("it is kept");
+                    let stored = kept.entry(*id).or_insert_with(|| {
+                        let stored = view.block_by_id(*id).unwrap().expect("it is kept");
+                        assert!(view.visible_path(stored.file).unwrap().is_some(), "{stored:?}");
+                        stored
+                    });
                     assert!(stored.block.block.length >= *length, "{stored:?} is cut");
                     assert!(stored.replication >= node.status.replication, "{stored:?}");
-                    assert!(view.visible_path(stored.file).unwrap().is_some(), "{stored:?}");
                 }
             }
         }
@@ -454,8 +469,8 @@ fn distinct_bytes(contents: &BTreeSet<(u64, &[u8])>) -> u64 {
 
 fn run(rng: TestRng, mix: Mix, keeps_deleted: bool) {
     let fs = formed(keeps_deleted);
-    let (log, taken, sources) = Default::default();
-    let mut run = Run { fs, rng, log, taken, sources, mix, is_new: false, more_moves: 0 };
+    let (log, taken, sources, compared) = Default::default();
+    let mut run = Run { fs, rng, log, taken, sources, mix, is_new: false, more_moves: 0, compared };
     // Some histories stay at format 5.
     let raised_at = run.below(2) * run.below(200);
     run.is_new = raised_at == 0;
@@ -467,6 +482,7 @@ fn run(rng: TestRng, mix: Mix, keeps_deleted: bool) {
     for step in 0..150 {
         if step == raised_at {
             run.apply(Op::RaiseFormat(Format::V6)).unwrap();
+            run.compared.clear();
         }
         run.step();
         run.compare();
@@ -487,6 +503,7 @@ fn run(rng: TestRng, mix: Mix, keeps_deleted: bool) {
         imported.now = run.fs.now;
         imported.import(&run.fs);
         run.fs = imported;
+        run.compared.clear();
         for _ in 0..20 {
             run.step();
             run.compare();
