@@ -6,10 +6,11 @@ use anyhow::{Context as _, ensure};
 use metafs_admin_api::{EventsFrom, EventsRequest};
 use metafs_rpc::proto::hdfs::{
     BlockProto, GetBlockLocationsRequestProto, GetBlockLocationsResponseProto,
+    ListOpenFilesRequestProto, ListOpenFilesResponseProto,
 };
 use serde_json::{Value, json};
 
-use super::content::{BLOCKS, ROOTS};
+use super::content::{BLOCKS, ROOTS, WITH_HOST};
 use crate::cluster::{SUPERUSER, TIMEOUT};
 use crate::http::Connection;
 use crate::server::Server;
@@ -23,6 +24,9 @@ pub async fn ask(server: &Server) -> anyhow::Result<Answers> {
     let mut client = webhdfs::Client::of(server.webhdfs_address(), SUPERUSER);
     let mut answers = walk(server, &ROOTS).await?;
     for (path, answer) in answers.iter_mut().filter(|(_, answer)| is_file(answer)) {
+        if path.ends_with(WITH_HOST) {
+            answer["writer"] = writer(server, path).await?;
+        }
         if path.contains(BLOCKS) {
             answer["blocks"] = blocks(server, path).await?;
             answer["suspect"] = is_suspect(server, path).await?.into();
@@ -74,6 +78,16 @@ pub async fn events(server: &Server) -> anyhow::Result<Value> {
         }
         from = EventsFrom::After(page.last);
     }
+}
+
+/// The client that has a file open, and its host.
+async fn writer(server: &Server, path: &str) -> anyhow::Result<Value> {
+    let request = ListOpenFilesRequestProto { path: Some("/".into()), ..Default::default() };
+    let mut client = sessions::Client::new(&[server.rpc_address()]);
+    let ListOpenFilesResponseProto { entries, .. } =
+        client.call_active("listOpenFiles", &request).await?;
+    let open = entries.into_iter().find(|entry| entry.path == path);
+    Ok(json!(open.map(|open| [open.client_name, open.client_machine])))
 }
 
 /// Whether `fsck` says that a block of the file was cut back.

@@ -24,6 +24,8 @@ pub const ROOTS: [&str; 2] = [FLUSHED, LOGGED];
 
 /// Part of the path of each file on DataNodes.
 pub const BLOCKS: &str = "/blocks/";
+/// Ends the path of each open file for which the sample records the writer.
+pub const WITH_HOST: &str = "/open-with-host";
 /// The lease holder of the open files.
 pub const HOLDER: &str = "sample-writer";
 
@@ -67,6 +69,10 @@ pub fn settings(format: u32) -> Value {
     }
     if format >= 6 {
         settings["authenticates"] = true.into();
+        settings["maxSnapshotsPerDirectory"] = 500.into();
+        settings["maxOpenFilesPerUser"] = 6000.into();
+        settings["maxInlineBytesPerUser"] = (70 << 20).into();
+        settings["maxLargeEventBytesPerUser"] = (8 << 20).into();
     }
     settings
 }
@@ -94,6 +100,10 @@ pub async fn fill(server: &Server, root: &str, format: u32) -> anyhow::Result<Va
     }
     if format >= 5 {
         write_snapshots(server, &format!("{root}/snapshots")).await?;
+    }
+    if format >= 6 {
+        write_shared_contents(server, &format!("{root}/shared")).await?;
+        fill_accounts(server, root).await?;
     }
     // The permissions of such a removal are checked in steps; see `metafs_namespace::subtree`.
     let mut user = webhdfs::Client::of(server.webhdfs_address(), "alice");
@@ -181,6 +191,40 @@ async fn write_snapshots(server: &Server, path: &str) -> anyhow::Result<()> {
             .call(method, &format!("{path}{name}"), &format!("op={op}"), body.as_bytes())
             .await;
         result.with_context(|| format!("{op} of {path}{name}"))?;
+    }
+    Ok(())
+}
+
+/// Leaves two snapshots that have only the end of a content, and one that has no byte of its own.
+async fn write_shared_contents(server: &Server, path: &str) -> anyhow::Result<()> {
+    let mut client = webhdfs::Client::of(server.webhdfs_address(), SUPERUSER);
+    let file = &format!("{path}/file");
+    client.create(file, b"shared, cut later, cut first", true).await?;
+    client.call("PUT", path, "op=ALLOWSNAPSHOT", b"").await?;
+    for (name, op, body) in [
+        ("whole", "op=TRUNCATE&newlength=17", ""),
+        ("shorter", "op=TRUNCATE&newlength=6", ""),
+        ("shortest", "op=APPEND&data=true", " and appended"),
+    ] {
+        client.call("PUT", path, &format!("op=CREATESNAPSHOT&snapshotname={name}"), b"").await?;
+        let result = client.call("POST", file, op, body.as_bytes()).await;
+        result.with_context(|| format!("{op} of {file}"))?;
+    }
+    Ok(())
+}
+
+/// Adds an open file and a large event to the accounts of users, which have inline bytes already.
+async fn fill_accounts(server: &Server, root: &str) -> anyhow::Result<()> {
+    let create = CreateRequestProto { src: format!("{root}{WITH_HOST}"), ..create_request(HOLDER) };
+    let mut client = sessions::Client::new(&[server.rpc_address()]);
+    let _: CreateResponseProto = client.call_active("create", &create).await?;
+
+    let mut user = webhdfs::Client::of(server.webhdfs_address(), "alice");
+    let top = format!("{root}/home/long");
+    let long = format!("{top}{}", format!("/{}", "n".repeat(250)).repeat(9));
+    user.mkdirs(&long).await?;
+    for path in [long, top] {
+        ensure!(user.delete(&path).await?, "{path} was not deleted");
     }
     Ok(())
 }
