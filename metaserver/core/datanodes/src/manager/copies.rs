@@ -17,7 +17,7 @@ use crate::reservations::Purpose;
 use crate::rules::{Condition, Holder, Priority, is_in_maintenance};
 use crate::state::State;
 use crate::storage_types::{Fallback, Types};
-use crate::{CopyCommand, Location, placement};
+use crate::{CopyCommand, Location, STALE_AFTER, placement};
 
 /// A DataNode that sends and receives so many bytes gets no more copies.
 const MAX_LOAD: u64 = 1 << 30;
@@ -69,9 +69,9 @@ impl Pending {
         let timeout = TIMEOUT + Duration::from_secs(self.block.length >> 20);
         let answering = |uuid: &String| state.datanodes.get(uuid).filter(|own| !own.is_stale(now));
         let seen = self.datanodes.iter().map(|uuid| answering(uuid).map(|own| own.last_seen));
-        seen.min()
-            .flatten()
-            .is_none_or(|time| time.saturating_duration_since(self.since) >= timeout)
+        // A DataNode that sends only lifelines is not stale, and would stop that clock.
+        now >= self.since + timeout + STALE_AFTER
+            || seen.min().flatten().is_none_or(|time| time >= self.since + timeout)
     }
 }
 

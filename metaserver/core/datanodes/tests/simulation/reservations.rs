@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use metafs_datanodes::placement;
+use metafs_datanodes::{Heartbeat, StorageReport, placement};
 
 use crate::cluster::Cluster;
 
@@ -70,4 +70,28 @@ fn a_copy_is_not_repeated_because_a_busy_leader_sends_it_or_hears_of_it_late() {
         }
         assert_eq!((cluster.holders(id), cluster.commands), (vec![0, 1], 1), "{late}");
     }
+}
+
+#[test]
+fn a_copy_times_out_although_its_target_sends_only_lifelines() {
+    let mut cluster = Cluster::new(2);
+    let id = cluster.write(1, &[0], false);
+    cluster.run(5);
+    cluster.set_replication(id, 2);
+    let (uuid, remaining) = (cluster.datanodes[1].uuid.clone(), cluster.datanodes[1].remaining);
+    for _ in 0..80 {
+        cluster.now += Duration::from_secs(1);
+        cluster.heartbeat(0, 0, true);
+        cluster.work(0, false);
+        let storage = StorageReport {
+            storage: uuid.clone(),
+            capacity: remaining,
+            remaining,
+            ..Default::default()
+        };
+        let lifeline = Heartbeat { storages: vec![storage], ..Default::default() };
+        cluster.known().lifeline(&uuid, lifeline, cluster.now);
+        cluster.step(0);
+    }
+    assert_eq!(cluster.commands, 2);
 }
