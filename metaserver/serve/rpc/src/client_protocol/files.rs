@@ -211,13 +211,12 @@ pub(super) async fn complete(call: &mut Call<'_>, request: &[u8]) -> CallResult 
     let path = path::normalize(src)?;
     call.set_audit_path(&path);
     let inode = opened_inode(call, &path, file_id).await?;
+    let has_blocks = last.is_some();
     // A writer may name a block that it has abandoned. Any other block that the file lacks is an
     // error, because its bytes are lost.
     let is_kept = |block: &Block| !call.server.abandoned.contains(inode, block.id);
     let last = last.as_ref().map(datanodes::block).filter(is_kept);
-    if let Some(last) = &last
-        && !may_complete(call, inode, &holder, last).await?
-    {
+    if has_blocks && !may_complete(call, inode, &holder, last.as_ref()).await? {
         return encode(&CompleteResponseProto { result: false });
     }
     let reply = call.write(Mutation::CompleteBlocks { path, inode, holder, last }).await?;
@@ -232,7 +231,7 @@ async fn may_complete(
     call: &Call<'_>,
     inode: u64,
     holder: &str,
-    last: &Block,
+    last: Option<&Block>,
 ) -> Result<bool, RpcError> {
     let is_own = |end: &FileEnd| blocks::is_writer(end, holder);
     let mut end = blocks::find_end(call, inode).await?.filter(is_own);
@@ -247,6 +246,10 @@ async fn may_complete(
     {
         return Ok(false);
     }
+    // After an abandoned block, the one before it ends the file.
+    let Some(last) = &last.copied().or(stored.as_ref().map(|stored| stored.block)) else {
+        return Ok(true);
+    };
     if stored.as_ref().is_some_and(|stored| stored.block == *last && !stored.has_targets()) {
         // The client repeats the call, or has appended nothing.
         return Ok(blocks::is_confirmed(datanodes, last).await);

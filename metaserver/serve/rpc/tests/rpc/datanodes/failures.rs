@@ -138,3 +138,18 @@ fn a_standby_leaves_the_report_to_the_leader_while_a_datanode_leaves() {
     server.backend.datanodes().configure(DatanodeSettings { hosts, ..Default::default() });
     assert_eq!(report().exception().0, "StandbyException");
 }
+
+#[test]
+fn the_block_before_an_abandoned_one_needs_a_replica_before_the_file_is_closed() {
+    let server = start();
+    let mut datanode = Datanode::start(&server, "a");
+    let mut writer = Writer::create(&server, "/f");
+    let first = written(&writer.add_block(None), 5);
+    let second = written(&writer.add_block(Some(&first)), 0);
+    let (src, holder, file_id) = ("/f".into(), Writer::HOLDER.into(), writer.inode);
+    let abandon = AbandonBlockRequestProto { b: second.clone(), src, holder, file_id };
+    writer.client.call("abandonBlock", &abandon).message::<()>();
+    assert!(!writer.complete(Some(&second)));
+    datanode.report(&first, BlockStatus::Received);
+    assert!(writer.complete(Some(&second)));
+}
