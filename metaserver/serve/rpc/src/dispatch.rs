@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use crate::call::{AuditDetails, Call, CallResult, Method};
 use crate::context::ConnectionContext;
+use crate::data_transfer::short_circuit;
 use crate::error::RpcError;
 use crate::peer::Peer;
 use crate::proto::common::{RequestHeaderProto, RpcRequestHeaderProto};
@@ -121,7 +122,13 @@ async fn handle(call: &mut Call<'_>, mut frame: &[u8]) -> CallResult {
         client_protocol_version: version,
     } = wire::take_copy(&mut frame).map_err(undecodable)?;
     let request = wire::take_slice(&mut frame).map_err(undecodable)?;
-    let protocol = Protocol::find(&name).ok_or_else(|| RpcError::unknown_protocol(&name))?;
+    let protocol = match Protocol::find(&name) {
+        Some(protocol) => protocol,
+        None if short_circuit::asks_for_path(&name, &method) => {
+            return short_circuit::decline(call, request);
+        }
+        None => return Err(RpcError::unknown_protocol(&name)),
+    };
     if version != Protocol::VERSION {
         return Err(RpcError::protocol_version_mismatch(&name, version, Protocol::VERSION));
     }

@@ -8,6 +8,7 @@ use metafs_frontend::{Backend, FavoredNodes, HostNames};
 use tokio::sync::Semaphore;
 
 use crate::data_transfer::retained::RetainedContents;
+use crate::data_transfer::short_circuit::Declined;
 use crate::data_transfer::token::TokenSigner;
 use crate::exclusions::Abandoned;
 use crate::limits::Limits;
@@ -22,6 +23,7 @@ pub struct RpcServer {
     pub(crate) impersonation: Impersonation,
     pub(crate) favored: FavoredNodes,
     pub(crate) abandoned: Abandoned,
+    pub(crate) declined: Declined,
     pub(crate) datanode_names: HostNames,
     pub(crate) signer: TokenSigner,
     pub(crate) retained: RetainedContents,
@@ -44,6 +46,7 @@ impl RpcServer {
             impersonation: Impersonation::new("rpc"),
             favored: FavoredNodes::default(),
             abandoned: Abandoned::default(),
+            declined: Declined::default(),
             datanode_names: HostNames::default(),
             retained: RetainedContents::default(),
             upgrade_status: UpgradeStatus::default(),

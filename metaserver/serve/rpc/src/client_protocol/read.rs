@@ -14,9 +14,9 @@ use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 use super::located::{Locator, check_locations};
 use super::{convert, encoded, encoded_blocks, read_grants};
 use crate::call::{Call, CallResult, decode, encode};
+use crate::data_transfer::locations;
 use crate::data_transfer::retained::RetainedContents;
 use crate::data_transfer::token::TokenSigner;
-use crate::data_transfer::{locations, short_circuit};
 use crate::error::RpcError;
 use crate::proto::hdfs::{
     BatchedDirectoryListingProto, CheckAccessRequestProto, DirectoryListingProto,
@@ -58,8 +58,7 @@ pub(super) async fn located_file_info(call: &mut Call<'_>, request: &[u8]) -> Ca
             let locator = FileLocator::new(call, view)?;
             let locations = match status.kind == Kind::File && need_block_token == Some(true) {
                 true => {
-                    let opened = locator.for_reader(view, caller, &src, 0, u64::MAX)?;
-                    Some(locator.message(opened.without_short_circuit(call, None)))
+                    Some(locator.message(locator.for_reader(view, caller, &src, 0, u64::MAX)?))
                 }
                 false => locator.for_status(view, &status)?,
             };
@@ -91,19 +90,6 @@ fn located_status(
 enum Opened {
     Blocks(FileBlocks),
     Inline(Box<LocatedBlocksProto>),
-}
-
-impl Opened {
-    /// See [`short_circuit`]. `length` is that of the request. Only readers send one without it.
-    fn without_short_circuit(mut self, call: &Call<'_>, length: Option<u64>) -> Self {
-        if let Self::Inline(file) = &mut self
-            && short_circuit::is_local(call.client_host(), call.context.local.ip())
-            && length.is_none_or(|length| short_circuit::is_prefetch(length, file.file_length))
-        {
-            file.under_construction = true;
-        }
-        self
-    }
 }
 
 /// Locates the blocks of files, whether they are inline or on DataNodes.
@@ -369,9 +355,7 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
             Opened::Blocks(file) if !has_tokens => {
                 Either::Left(encoded_blocks::of_file(&locator.datanodes, &file))
             }
-            opened => {
-                Either::Right(locator.message(opened.without_short_circuit(call, Some(length))))
-            }
+            opened => Either::Right(locator.message(opened)),
         })
     });
     let response = match found.await? {

@@ -8,6 +8,7 @@
 //! - [`retained`]: keeps located contents for their readers.
 //! - [`content`]: finds the bytes that a token stands for.
 //! - [`reads`]: answers READ_BLOCK and BLOCK_CHECKSUM.
+//! - [`short_circuit`]: declines to name a local file for such a block.
 //! - [`objects`]: answers them for the blocks that only an object store has.
 //! - [`worker_port`]: serves those blocks in a separate worker.
 

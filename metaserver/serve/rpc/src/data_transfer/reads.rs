@@ -265,6 +265,10 @@ impl Responder<'_> {
 
     async fn respond(&mut self, request: Request) -> Result<(), ReadError> {
         let (started, _in_progress) = (Instant::now(), self.client.begin_request());
+        if let (Request::Read(read), Some(server)) = (&request, self.service.server) {
+            let block = read.header.base_header.block.block_id;
+            server.declined.note_read(self.client.peer().ip(), block);
+        }
         let is_inline = |header: &BaseHeaderProto| header.block.pool_id == INLINE_POOL;
         let share = self.share(&request);
         let work = async {

@@ -95,7 +95,7 @@ public class OptionsTest extends ClusterTest {
     conf.set("dfs.client.context", "short-circuit");
     if (DomainSocket.getLoadingFailureReason() == null) {
       DomainSocket.disableBindPathValidation();
-      conf.set("dfs.domain.socket.path", cluster.processes.directory + "/socket");
+      conf.set("dfs.domain.socket.path", cluster.processes.directory + "/socket._PORT");
     } else {
       conf.setBoolean("dfs.client.use.legacy.blockreader.local", true);
       String user = UserGroupInformation.getCurrentUser().getShortUserName();
@@ -112,6 +112,8 @@ public class OptionsTest extends ClusterTest {
       assertArrayEquals(inline, in.readAllBytes());
     }
     assertNotNull(local.fs.getFileChecksum(path));
+    // This asks for the same locations as a reader does.
+    assertNotNull(local.fs.getFileChecksum(path, 10 * local.fs.getDefaultBlockSize(path)));
     try (var in = (HdfsDataInputStream) local.fs.open(new Path("/blocks"))) {
       assertArrayEquals(content, in.readAllBytes());
       assertEquals(BLOCK, in.getReadStatistics().getTotalShortCircuitBytesRead());
