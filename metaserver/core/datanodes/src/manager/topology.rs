@@ -153,7 +153,12 @@ impl Topology {
         for (uuid, blocks) in &mut self.leaving {
             let holder = holders.iter().find(|holder| state.uuid(holder) == uuid);
             let needs = stored.zip(holder).is_some_and(|(stored, holder)| {
-                let enough = rules::enough_to_leave(stored.replication, round.default_replication);
+                let enough = rules::enough_to_leave(
+                    &stored.block.block,
+                    stored.replication,
+                    round.default_replication,
+                    holders,
+                );
                 rules::needs(&stored.block, enough, holders, holder)
             });
             blocks.set(id, needs);

@@ -40,7 +40,9 @@ impl Datanodes {
     ) -> bool {
         let state = self.state.read();
         let holders = state.holders(block.block.id, now);
-        let enough = rules::enough_to_leave(block.replication(replication), default_replication);
+        let replication = block.replication(replication);
+        let enough =
+            rules::enough_to_leave(&block.block, replication, default_replication, &holders);
         holders.iter().any(|holder| {
             rules::needs(block, enough, &holders, holder)
                 && state.storage(holder.storage).is_some_and(|(own, _)| !own.orders.is_drained)

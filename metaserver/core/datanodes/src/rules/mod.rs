@@ -240,6 +240,12 @@ pub(crate) enum Priority {
     Misplaced,
 }
 
+/// Returns how many replicas a block needs beside those that will return from maintenance.
+fn wanted_in_service(block: &Block, replication: u16, holders: &[Holder]) -> usize {
+    let returning = holders.iter().filter(|holder| is_in_maintenance(block, holder)).count();
+    usize::from(replication).saturating_sub(returning).max(1)
+}
+
 /// Returns how many more replicas a block needs.
 pub(crate) fn shortage(
     block: &Block,
@@ -248,8 +254,7 @@ pub(crate) fn shortage(
     has_racks: bool,
 ) -> Option<(usize, Priority)> {
     let present = holders.iter().filter(|holder| holder.counts(block)).count();
-    let returning = holders.iter().filter(|holder| is_in_maintenance(block, holder)).count();
-    let wanted = usize::from(replication).saturating_sub(returning).max(1);
+    let wanted = wanted_in_service(block, replication, holders);
     match wanted.saturating_sub(present) {
         0 => {
             is_misplaced(block, replication, holders, has_racks).then_some((1, Priority::Misplaced))
@@ -350,14 +355,25 @@ fn least_useful(holders: &[&Holder], replication: usize, policy: StoragePolicy) 
 }
 
 /// As in HDFS, a file with very many replicas does not hold up a small cluster.
-pub(crate) fn enough_to_leave(replication: u16, default_replication: u16) -> u16 {
-    replication.min(default_replication.max(3))
+pub(crate) fn enough_to_leave(
+    block: &Block,
+    replication: u16,
+    default_replication: u16,
+    holders: &[Holder],
+) -> usize {
+    wanted_in_service(block, replication, holders)
+        .min(replication.min(default_replication.max(3)).into())
 }
 
 /// Whether a block keeps the DataNode of `leaving` from being stopped.
 ///
 /// `enough`: so many replicas elsewhere allow a DataNode to leave for good.
-pub(crate) fn needs(block: &FileBlock, enough: u16, holders: &[Holder], leaving: &Holder) -> bool {
+pub(crate) fn needs(
+    block: &FileBlock,
+    enough: usize,
+    holders: &[Holder],
+    leaving: &Holder,
+) -> bool {
     let version = &block.block;
     let is_current = |holder: &Holder| holder.condition(version) != Condition::Outdated;
     let mut others = holders.iter().filter(|holder| holder.standing.is_in_service());
@@ -368,7 +384,7 @@ pub(crate) fn needs(block: &FileBlock, enough: u16, holders: &[Holder], leaving:
         Service::Maintenance => !others.any(|holder| holder.is_safe(version)),
         Service::Decommission => {
             block.is_being_written()
-                || others.filter(|holder| holder.is_safe(version)).count() < enough.into()
+                || others.filter(|holder| holder.is_safe(version)).count() < enough
         }
     }
 }

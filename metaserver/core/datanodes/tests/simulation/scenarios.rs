@@ -104,6 +104,17 @@ fn decommissioning_ends_only_when_all_replicas_are_elsewhere() {
 }
 
 #[test]
+fn a_decommission_ends_while_another_replica_is_in_maintenance() {
+    let mut cluster = Cluster::new(4);
+    let id = cluster.write(2, &[0, 1], false);
+    cluster.configure(0, |host| host.service = Service::Maintenance);
+    cluster.configure(1, |host| host.service = Service::Decommission);
+    cluster.run(30);
+    assert_eq!(admin_state(&cluster, 1), AdminState::Decommissioned);
+    assert_eq!(cluster.holders(id).len(), 3);
+}
+
+#[test]
 fn maintenance_copies_only_the_last_replicas() {
     let mut cluster = Cluster::new(3);
     let ids = [cluster.write(2, &[0, 1], false), cluster.write(1, &[0], false)];
