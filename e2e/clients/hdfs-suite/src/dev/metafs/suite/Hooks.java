@@ -73,6 +73,18 @@ public final class Hooks {
     }
   }
 
+  /**
+   * The DataNodes of a JVM share their connection to a server. If they retried a dead one under its
+   * lock, one of them could wait for minutes to stop. They call again each second anyway.
+   */
+  public static Configuration forHeartbeats(Configuration conf) {
+    Configuration copy = new Configuration(conf);
+    if (Nameservice.running().stream().anyMatch(Nameservice::isHa)) {
+      copy.setInt("ipc.client.connect.max.retries", 0);
+    }
+    return copy;
+  }
+
   public static void started(MiniDFSCluster cluster) throws InterruptedException {
     CLUSTERS.removeIf(former -> former.getDataNodes().isEmpty());
     CLUSTERS.add(cluster);

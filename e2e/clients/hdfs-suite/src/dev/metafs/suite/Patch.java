@@ -125,6 +125,9 @@ public final class Patch {
     hook("hdfs.DFSClient", "refreshNodes", "refreshedNodes()");
     hook("hdfs.tools.DFSAdmin", "refreshSuperUserGroupsConfiguration", "refreshedProxyUsers()");
     hook("hdfs.MiniDFSCluster", "initMiniDFSCluster", "started($0)");
+    edit("hdfs.protocolPB.DatanodeProtocolClientSideTranslatorPB")
+        .getDeclaredMethod("createNamenode")
+        .insertBefore("$2 = " + OWN + "Hooks.forHeartbeats($2);");
   }
 
   private void hook(String type, String method, String call) throws Exception {
