@@ -55,9 +55,17 @@ final class Answer {
     return fields.getOrDefault("outcome", "").contains("Quota");
   }
 
+  /** Says why HDFS has denied a diff that metafs has answered, if the cause is a known one. */
+  String noteOnDenial(String top, Answer diff) {
+    if (metStickyBit) {
+      return " (sticky in HDFS)";
+    }
+    return deniesUnchanged(top, diff) ? " (closed but unchanged)" : "";
+  }
+
   /** Whether this denies a directory below the top, of which the other diff shows nothing. */
-  boolean deniesUnchanged(String top, Answer diff) {
-    if (unreadable == null || top.equals(unreadable) || diff.hasFailed()) {
+  private boolean deniesUnchanged(String top, Answer diff) {
+    if (unreadable == null || top.equals(unreadable)) {
       return false;
     }
     String relative = unreadable.replaceFirst("^" + Pattern.quote(top + "/"), "./");

@@ -113,10 +113,9 @@ class DifferentialTest {
       transcript.add(call.line());
       Answer expected = hdfs.send(call);
       Answer actual = metafs.send(call);
-      boolean skipsClosed =
-          call.name().matches("(?i)getSnapshotDiff.*")
-              && expected.deniesUnchanged(call.arguments().get(0), actual);
-      compare(call.line() + (skipsClosed ? " (closed but unchanged)" : ""), expected, actual);
+      boolean isDiff = call.name().matches("(?i)getSnapshotDiff.*") && !actual.hasFailed();
+      String denial = isDiff ? expected.noteOnDenial(call.arguments().get(0), actual) : "";
+      compare(call.line() + denial, expected, actual);
       boolean changesSpace = call.changesSpaceOfSnapshots() && !actual.hasFailed();
       if (changesSpace && setup == cases.treeInSnapshot()) {
         treeNote = " (in a random tree with snapshots)";
