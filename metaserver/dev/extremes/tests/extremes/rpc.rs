@@ -195,16 +195,17 @@ fn writers(calls: &mut Calls<'_>) {
         file_id: Some(tree.open),
         ..Default::default()
     });
-    calls.add("abandonBlock", &[Writing], |src| AbandonBlockRequestProto {
-        b: block(),
-        src,
-        holder: holder(),
-        file_id,
-    });
     calls.add("complete", &[Writing], |src| CompleteRequestProto {
         src,
         client_name: holder(),
         last: Some(block()),
+        file_id,
+    });
+    // After `complete`, because the server remembers an abandoned block outside of its rows.
+    calls.add("abandonBlock", &[Writing], |src| AbandonBlockRequestProto {
+        b: block(),
+        src,
+        holder: holder(),
         file_id,
     });
     calls.add("fsync", &[Writing], |src| FsyncRequestProto {
