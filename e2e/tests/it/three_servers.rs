@@ -222,6 +222,10 @@ async fn an_export_can_be_imported_into_an_empty_cluster_only() {
         std::fs::write(&truncated, &bytes[..bytes.len() / 2])?;
         let third = Cluster::formed(one_server()).await?;
         third.metactl_fails([import, truncated.as_os_str()], "the export is truncated").await?;
+
+        // The error comes while most of the file is not sent yet.
+        std::fs::File::create(&truncated)?.set_len(64 << 20)?;
+        third.metactl_fails([import, truncated.as_os_str()], "not a metafs export").await?;
         Ok(())
     })
     .await;

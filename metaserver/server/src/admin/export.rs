@@ -1,9 +1,10 @@
 //! Exports and imports the namespace as one stream. [`metafs_namespace::export`] has the format.
 
 use std::task::Poll;
+use std::time::Duration;
 
 use axum::Json;
-use axum::body::Body;
+use axum::body::{Body, BodyDataStream};
 use axum::extract::State;
 use axum::response::Response;
 use futures::stream::FuturesOrdered;
@@ -25,6 +26,8 @@ const PART_SIZE: usize = 256 << 10;
 const MAX_BUFFERED_PARTS: usize = 4;
 /// Maximum number of chunks that are proposed and not applied yet.
 const MAX_IN_FLIGHT: usize = 8;
+/// How long the rest of a refused import is read.
+const LINGER: Duration = Duration::from_secs(5);
 
 /// `GET /v1/export`: a snapshot of the namespace that includes all acknowledged writes.
 pub async fn export(State(admin): State<AdminState>) -> Result<Response, AdminError> {
@@ -70,8 +73,22 @@ fn write_export(
 
 /// `POST /v1/import`. It skips the chunks that an interrupted import has applied.
 pub async fn import(State(admin): State<AdminState>, body: Body) -> Result<Json<Done>, AdminError> {
+    let mut body = body.into_data_stream();
+    let result = import_from(&admin, &mut body).await;
+    if result.is_err() {
+        // Otherwise the sender would see a broken connection instead of the error.
+        let rest = body.try_for_each(|_| std::future::ready(Ok(())));
+        tokio::spawn(tokio::time::timeout(LINGER, rest));
+    }
+    result
+}
+
+async fn import_from(
+    admin: &AdminState,
+    body: &mut BodyDataStream,
+) -> Result<Json<Done>, AdminError> {
     let node = admin.node()?;
-    let applied = super::undelete::read(&admin, |view| Ok(view.imported_chunks())).await?;
+    let applied = super::undelete::read(admin, |view| Ok(view.imported_chunks())).await?;
     let mut chunks = chunks(body, Importer::new(node.format(), PART_SIZE)).boxed();
     let (mut in_flight, mut index) = (FuturesOrdered::new(), 0);
     while let Some(chunk) = chunks.try_next().await? {
@@ -84,7 +101,7 @@ pub async fn import(State(admin): State<AdminState>, body: Body) -> Result<Json<
         }
         // After this, the first poll of a proposal puts it into the log, so they stay in order.
         admin.server.stamp(node).await?;
-        in_flight.push_back(propose(&admin, chunk));
+        in_flight.push_back(propose(admin, chunk));
         while let Poll::Ready(Some(oldest)) = poll!(in_flight.next()) {
             index = oldest?;
         }
@@ -100,12 +117,15 @@ pub async fn import(State(admin): State<AdminState>, body: Body) -> Result<Json<
 }
 
 /// Decodes an export. It ends with the last chunk, or with an error.
-fn chunks(body: Body, importer: Importer) -> impl Stream<Item = Result<ImportChunk, AdminError>> {
+fn chunks(
+    body: &mut BodyDataStream,
+    importer: Importer,
+) -> impl Stream<Item = Result<ImportChunk, AdminError>> {
     fn invalid(error: impl ToString) -> AdminError {
         AdminError::new(ErrorCode::BadRequest, error.to_string())
     }
-    let parts = stream::try_unfold(Some((body.into_data_stream(), importer)), |open| async move {
-        let Some((mut body, mut importer)) = open else { return Ok::<_, AdminError>(None) };
+    let parts = stream::try_unfold(Some((body, importer)), |open| async move {
+        let Some((body, mut importer)) = open else { return Ok::<_, AdminError>(None) };
         Ok(Some(match body.try_next().await.map_err(invalid)? {
             Some(bytes) => (importer.push(&bytes).map_err(invalid)?, Some((body, importer))),
             None => (vec![importer.finish().map_err(invalid)?], None),
