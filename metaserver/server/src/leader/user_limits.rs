@@ -52,7 +52,7 @@ impl Duty for Report {
     }
 }
 
-fn describe(Excess { limit, holder, used, allowed, is_enforced }: Excess) -> ExceededLimit {
-    let (setting, unit) = (limit.row().name.into(), limit.unit().into());
+fn describe(Excess { limit, holder, unit, used, allowed, is_enforced }: Excess) -> ExceededLimit {
+    let (setting, unit) = (limit.row().name.into(), unit.into());
     ExceededLimit { setting, holder: Some(holder), unit, used, allowed, is_enforced }
 }

@@ -85,7 +85,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Ok(());
         }
         let advice = "Very long paths or ACLs cause them. The count falls by the limit in each \
-                      hour. Deletions and shorter paths still work";
+                      hour. Deletions still work. So do calls whose paths are all short, except \
+                      changes of ACLs";
         refuse(UserLimit::LargeEvents, user, [used, most], advice)
     }
 

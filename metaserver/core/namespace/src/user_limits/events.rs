@@ -1,8 +1,8 @@
 //! Keeps one user's large events from pushing all others out of the log.
 //!
-//! Above the limit, a call that may have a large event fails. Deletions, closes and reads must not,
-//! so their events name the directory by its id. They cannot be paid for in advance, because a
-//! rename with short paths lengthens any number of long ones.
+//! Above the limit, a call that may have a large event fails. Deletions, moves to the trash, closes
+//! and reads must not, so their events name the directory by its id. They cannot be paid for in
+//! advance, because a rename with short paths lengthens any number of long ones.
 
 use super::UserLimit;
 use super::accounts::Holder;
@@ -71,7 +71,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             && !is_superuser.unwrap_or_else(|| settings.caller(user).superuser)
             && self.account(holder.clone())?.event_bytes_at(now_ms, most) > most
         {
-            (first..self.events.len()).try_for_each(|at| self.name_directory_by_id(at))?;
+            self.name_directories_by_id(first)?;
         }
         let bytes = self.large_bytes(first);
         self.account(holder)?.add_event_bytes(bytes, now_ms, most);
@@ -91,21 +91,35 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.events.iter().enumerate().skip(first).map(excess).sum()
     }
 
-    fn name_directory_by_id(&mut self, at: usize) -> Result<(), RowsError> {
-        let (Event::Unlink { path, .. }
+    fn name_directories_by_id(&mut self, first: usize) -> Result<(), RowsError> {
+        // The last directory, with a slash. Each event of a `mkdirs` is one level below it.
+        let mut known = (String::new(), ROOT);
+        'paths: for path in self.events.iter_mut().skip(first).flat_map(replaceable_paths) {
+            let (directory, name) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
+            let (rest, mut id) =
+                directory.strip_prefix(&known.0).map_or((directory, ROOT), |rest| (rest, known.1));
+            for component in rest.split('/').filter(|it| !it.is_empty()) {
+                let Some(entry) = self.overlay.dentry(id, component.as_bytes())? else {
+                    continue 'paths;
+                };
+                id = entry.child;
+            }
+            known = (directory.to_owned(), id);
+            *path = format!("{BY_ID}{id}/{name}");
+        }
+        Ok(())
+    }
+}
+
+/// The paths in the event of a call that the limit may not refuse.
+fn replaceable_paths(event: &mut Event) -> Vec<&mut String> {
+    match event {
+        Event::Create { path, .. }
+        | Event::Unlink { path, .. }
         | Event::Close { path, .. }
         | Event::Truncate { path, .. }
-        | Event::Times { path, .. }) = &mut self.events[at]
-        else {
-            return Ok(());
-        };
-        let Some((directory, name)) = path.rsplit_once('/') else { return Ok(()) };
-        let mut id = ROOT;
-        for component in directory.split('/').filter(|it| !it.is_empty()) {
-            let Some(entry) = self.overlay.dentry(id, component.as_bytes())? else { return Ok(()) };
-            id = entry.child;
-        }
-        *path = format!("{BY_ID}{id}/{name}");
-        Ok(())
+        | Event::Times { path, .. } => vec![path],
+        Event::Rename { path, destination, .. } => vec![path, destination],
+        _ => Vec::new(),
     }
 }

@@ -25,6 +25,8 @@ pub struct Excess {
     pub limit: UserLimit,
     /// "user NAME" or "directory PATH".
     pub holder: String,
+    /// What `used` counts.
+    pub unit: &'static str,
     pub used: u64,
     pub allowed: u64,
     /// Whether the limit refuses calls.
@@ -98,6 +100,10 @@ pub fn excesses<R: Rows + ?Sized>(rows: &R, now_ms: i64) -> Result<Vec<Excess>, 
             found.push(Excess {
                 limit,
                 holder: name_of(rows, &holder)?,
+                unit: match (limit, &holder) {
+                    (InlineBytes, Holder::Snapshots(_)) => "bytes of inline files in snapshots",
+                    _ => limit.unit(),
+                },
                 used,
                 allowed,
                 is_enforced,

@@ -220,6 +220,22 @@ fn above_the_limit_events_that_cannot_be_refused_name_their_directory_by_its_id(
 }
 
 #[test]
+fn the_trash_is_no_way_around_the_limit_of_events() {
+    let fs = &mut with_homes(Format::V6, with_events());
+    let (file, trash) = (long_path("/f"), format!("/user/bob/.Trash/Current{}", long_path("")));
+    for mutation in [mkdirs(&trash), chown(&trash, "bob"), put(&file, "")] {
+        fs.must(mutation);
+    }
+    assert!(flood(fs));
+    fs.now -= 10_000;
+    let counted = |fs: &Fs| excesses(&fs.rows, 0).unwrap()[0].used;
+    let before = counted(fs);
+    let moved = rename(&file, &format!("{trash}/a/b/f"), RenameMode::ToTrash);
+    bob_may(fs, [mkdirs(&format!("{trash}/a/b")), moved]);
+    assert!(counted(fs) <= before);
+}
+
+#[test]
 fn a_default_only_warns_after_a_raise_an_import_a_restore_or_the_removal_of_its_setting() {
     let stated = Settings { max_large_event_bytes_per_user: Some(1 << 20), ..with_events() };
     let source = with_homes(Format::V6, with_events());
