@@ -130,7 +130,8 @@ final class Nameservice {
     active.await("the root", () -> active.client().getFileInfo("/") != null);
     if (isNew) {
       // This creates the block pool. Without one, a standby makes DataNodes wait for 5 s.
-      active.rpc.proxy(NamenodeProtocol.class, active.superuser()).versionRequest();
+      active.awaitValue("the block pool",
+          active.rpc.proxy(NamenodeProtocol.class, active.superuser())::versionRequest);
     } else {
       // The safe mode of metafs outlasts a restart, and that of a NameNode does not.
       active.client().setSafeMode(SafeModeAction.SAFEMODE_LEAVE, false);
