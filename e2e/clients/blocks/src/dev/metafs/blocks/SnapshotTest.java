@@ -260,7 +260,8 @@ public class SnapshotTest extends ClusterTest {
           assertFalse(listed, listed.contains("/stored/"));
         });
     snapshots.delete("lost");
-    awaitMerges();
+    // The older snapshot still keeps the deleted file.
+    assertEquals(1, client.fs.getContentSummary(new Path("/")).getSnapshotFileCount());
     eventually(() -> assertTrue(servers.metactl("recovery cut-lost").contains("/stored/deleted")));
     servers.change("recovery cut-lost --yes");
     assertIntact();
