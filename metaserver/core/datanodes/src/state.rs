@@ -134,12 +134,16 @@ impl State {
         }
     }
 
-    /// Starts or ends a term as the leader. All earlier orders end.
+    /// Starts or ends a term as the leader. All earlier orders about blocks end.
     pub fn set_term(&mut self, term: Option<u64>) {
         self.leadership = term.map(|term| Leadership { term, ..Leadership::default() });
         self.unconfirmed = BlockSet::default();
         self.reservations = Reservations::default();
-        self.datanodes.values_mut().for_each(|datanode| datanode.orders = Orders::default());
+        for datanode in self.datanodes.values_mut() {
+            // A new leader answers clients before its manager has started.
+            let balancer_bandwidth = term.and(datanode.orders.balancer_bandwidth);
+            datanode.orders = Orders { balancer_bandwidth, ..Orders::default() };
+        }
     }
 
     pub fn register(
