@@ -21,8 +21,9 @@ use crate::{Location, RecoveryCommand, ReplicaState};
 /// Limit of recoveries at a time.
 const MAX_RECOVERIES: usize = 4096;
 
-/// Time for the first attempt. It doubles up to four times.
-const TIMEOUT: Duration = Duration::from_secs(20);
+/// Time for the first attempt. It doubles up to four times. A DataNode tries each of two peers that
+/// are gone for ten seconds.
+const TIMEOUT: Duration = Duration::from_secs(25);
 
 /// A DataNode copies at least so many bytes a second for a truncation.
 const MIN_COPY_RATE: u64 = 2 << 20;
