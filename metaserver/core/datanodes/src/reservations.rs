@@ -96,6 +96,14 @@ impl Reservations {
         }
     }
 
+    /// The DataNodes of a block's pipeline that have not reported their replica yet.
+    pub fn unreported(&self, block: u64) -> impl Iterator<Item = Index> {
+        let all = self.by_block.range((block, 0)..=(block, Index::MAX)).map(|(_, at)| *at);
+        all.filter(move |&at| {
+            self.datanodes[at].rooms.get(&block).is_some_and(|it| it.0.purpose == Purpose::Write)
+        })
+    }
+
     pub fn release_block(&mut self, block: u64, ends: impl Fn(Index, Purpose) -> bool) {
         let all = self.by_block.range((block, 0)..=(block, Index::MAX)).map(|(_, at)| *at);
         let ended = Vec::from_iter(all.filter(|&at| {

@@ -51,6 +51,8 @@ struct Pending {
     /// When it was ordered, or sent.
     since: Instant,
     is_sent: bool,
+    /// `false`: a client has written the replicas, and only their reports are due. It has no source.
+    is_copy: bool,
 }
 
 impl Pending {
@@ -207,7 +209,20 @@ impl Copies {
         }
         datanode.orders.copies.insert(block.id, command);
         state.reserve(block.id, &targets, block.length, Purpose::Copy);
-        self.pending.insert(block.id, Pending { block, datanodes, since: now, is_sent: false });
+        self.pending.insert(
+            block.id,
+            Pending { block, datanodes, since: now, is_sent: false, is_copy: true },
+        );
+    }
+
+    /// As in HDFS, a finished block is not copied while the reports of its pipeline are due.
+    pub fn await_pipeline(&mut self, state: &State, block: Block, now: Instant) {
+        let late = state.reservations.unreported(block.id).filter_map(|at| state.datanodes.at(at));
+        let datanodes = Vec::from_iter(late.map(|own| own.registration.uuid.clone()));
+        if !datanodes.is_empty() {
+            let reports = Pending { block, datanodes, since: now, is_sent: true, is_copy: false };
+            self.pending.entry(block.id).or_insert(reports);
+        }
     }
 
     /// Ends the pending copy of a block if it has arrived, or if the block has changed.
@@ -218,13 +233,16 @@ impl Copies {
         stored: Option<&StoredBlock>,
         holders: &[Holder],
     ) {
-        let Some(Pending { block, datanodes, .. }) = self.pending.get(&id) else { return };
+        let Some(Pending { block, datanodes, is_copy, .. }) = self.pending.get(&id) else { return };
         let has = |uuid: &String| {
             holders.iter().any(|h| h.condition(block) == Condition::Good && state.uuid(h) == uuid)
         };
         let is_wanted =
             stored.is_some_and(|s| s.block.block == *block && !s.block.is_being_written());
-        if !is_wanted || datanodes.iter().all(has) || !datanodes.first().is_some_and(has) {
+        if !is_wanted
+            || datanodes.iter().all(has)
+            || (*is_copy && !datanodes.first().is_some_and(has))
+        {
             self.end(state, id);
         }
     }
@@ -240,7 +258,9 @@ impl Copies {
     }
 
     fn end(&mut self, state: &mut State, id: u64) {
-        let Some(Pending { block, datanodes, .. }) = self.pending.remove(&id) else { return };
+        let Some(Pending { block, datanodes, is_copy: true, .. }) = self.pending.remove(&id) else {
+            return;
+        };
         for uuid in &datanodes {
             if let Some(load) = self.load.get_mut(uuid) {
                 *load -= load_of(&block);

@@ -95,3 +95,22 @@ fn a_copy_times_out_although_its_target_sends_only_lifelines() {
     }
     assert_eq!(cluster.commands, 2);
 }
+
+#[test]
+fn a_new_block_is_copied_only_when_the_report_of_its_pipeline_is_overdue() {
+    let mut cluster = Cluster::new(3);
+    cluster.run(5);
+    let id = cluster.begin(2, &[0]);
+    let request = placement::Request {
+        replicas: 1,
+        excluded: vec![cluster.datanodes[0].uuid.clone()],
+        ..Default::default()
+    };
+    let late = cluster.known().choose(&request, cluster.now)[0].target();
+    cluster.known().reserve(id, &[late], 1);
+    cluster.finish(id, &[0], false);
+    cluster.run(10);
+    assert_eq!(cluster.commands, 0);
+    cluster.run(20);
+    assert_eq!(cluster.holders(id).len(), 2);
+}
