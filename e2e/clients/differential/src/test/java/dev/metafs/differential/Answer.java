@@ -73,6 +73,42 @@ final class Answer {
     return diff.fields.keySet().stream().noneMatch(shown.asPredicate());
   }
 
+  /** Whether a count of this tree is above its quota, and higher than in the other tree. */
+  boolean hasGrownPastQuota(Answer before) {
+    var quotas = Map.of("fileAndDirectoryCount", "quota", "spaceConsumed", "spaceQuota");
+    for (String name : fields.keySet()) {
+      int start = name.lastIndexOf('.') + 1;
+      String kind = quotas.get(name.substring(start));
+      long quota = kind == null ? 0 : number(name.substring(0, start) + kind);
+      if (quota > 0 && number(name) > Math.max(quota, before.number(name))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /** Whether counts of names differ only by exactly what snapshots keep below a directory. */
+  boolean addsKeptBelow(String directory, Answer other) {
+    long files = number(directory + ".summary.snapshotFileCount");
+    long directories = number(directory + ".summary.snapshotDirectoryCount");
+    for (String name : fields.keySet()) {
+      if (name.matches(".*[.]summary[.]\\w+Count")) {
+        String kind = name.substring(name.lastIndexOf('.'));
+        long kept = kind.matches("(?i).*file.*") ? files : 0;
+        kept += kind.matches("(?i).*directory.*") ? directories : 0;
+        long excess = number(name) - other.number(name);
+        if (excess != 0 && excess != kept) {
+          return false;
+        }
+      }
+    }
+    return files + directories > 0;
+  }
+
+  private long number(String name) {
+    return Long.parseLong(fields.getOrDefault(name, "0"));
+  }
+
   void fail(Throwable error) {
     Matcher denial = UNREADABLE.matcher(String.valueOf(error.getMessage()));
     unreadable = denial.find() ? denial.group(1).replaceFirst("/[.]snapshot/[^/]+", "") : null;

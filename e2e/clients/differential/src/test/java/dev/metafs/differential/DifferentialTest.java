@@ -115,6 +115,12 @@ class DifferentialTest {
       Answer actual = metafs.send(call);
       boolean isDiff = call.name().matches("(?i)getSnapshotDiff.*") && !actual.hasFailed();
       String denial = isDiff ? expected.noteOnDenial(call.arguments().get(0), actual) : "";
+      if (call.name().matches("rename2|RENAME")
+          && actual.hasExceededQuota()
+          && !expected.hasFailed()
+          && hdfs.tree(false).hasGrownPastQuota(metafs.tree(false))) {
+        denial = " (HDFS grows past a quota)";
+      }
       compare(call.line() + denial, expected, actual);
       boolean changesSpace = call.changesSpaceOfSnapshots() && !actual.hasFailed();
       if (changesSpace && setup == cases.treeInSnapshot()) {
@@ -133,7 +139,7 @@ class DifferentialTest {
         equal = compare(call.line() + " (over quota)", hdfs.tree(false), metafs.tree(false));
       } else {
         boolean harmless = expected.hasFailed() && actual.hasFailed();
-        equal = harmless || compare(call.line() + treeNote, hdfs.tree(false), metafs.tree(false));
+        equal = harmless || compareTrees(call, treeNote);
       }
       if (!call.onlyReads()) {
         Answer expectedEvents = hdfs.events();
@@ -152,6 +158,14 @@ class DifferentialTest {
       }
     }
     compare("after " + calls.get(calls.size() - 1).line(), hdfs.tree(true), metafs.tree(true));
+  }
+
+  private boolean compareTrees(Call call, String note) throws Exception {
+    Answer expected = hdfs.tree(false);
+    Answer actual = metafs.tree(false);
+    boolean movesKept =
+        !note.isEmpty() && call.destinations().anyMatch(to -> expected.addsKeptBelow(to, actual));
+    return compare(call.line() + (movesKept ? " (moves kept names)" : "") + note, expected, actual);
   }
 
   private void begin(List<Call> setup) throws Exception {

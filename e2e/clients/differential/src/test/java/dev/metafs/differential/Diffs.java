@@ -3,6 +3,7 @@ package dev.metafs.differential;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.URI;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -83,7 +84,8 @@ final class Diffs {
             "",
             "",
             page.getIsFromEarlier(),
-            page.getModifyList(),
+            // The generator sorts it, which the list from RPC does not support.
+            new ArrayList<>(page.getModifyList()),
             page.getCreateList(),
             page.getDeleteList());
     return generator.generateReport();
