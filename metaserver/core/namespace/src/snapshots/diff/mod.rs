@@ -46,7 +46,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// from `path` down to such a row.
     ///
     /// # Errors
-    /// FileNotFound; PathIsNotDirectory; AccessControl; Snapshot; IllegalArgument for the cursor.
+    /// FileNotFound; AccessControl, also for a file; Snapshot; IllegalArgument for the cursor.
     pub fn snapshot_diff(
         &self,
         caller: &Caller,
@@ -96,6 +96,11 @@ impl<R: Rows + ?Sized> View<'_, R> {
 
     fn compared<'c>(&self, caller: &'c Caller, path: &'c str) -> Result<Compared<'c>, Failure> {
         self.at(caller, path, |resolved| {
+            if resolved.target().is_some_and(|inode| !inode.is_directory()) {
+                // HDFS fails on its way to `.snapshot` below the file.
+                let message = format!("{path} (is not a directory)");
+                return Err(FsError::new(ErrorKind::AccessControl, message).into());
+            }
             self.check_target(caller, resolved, Access::READ)?;
             let id = resolved.directory()?.id;
             let found = resolved.inodes.iter().position(|inode| inode.is_snapshottable());

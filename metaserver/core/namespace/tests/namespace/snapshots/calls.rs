@@ -228,6 +228,8 @@ fn a_diff_has_the_order_of_hdfs_in_both_directions_and_below_the_root() {
     let backward = ["M ", "- h", "+ h", "M a", "R b/y a/x", "M b", "M a/x/f"];
     assert_eq!(diff_in_pages(&fs, "/r", "", "s", 100), backward);
     assert_eq!(diff_in_pages(&fs, "/r/b", "s", "", 100), ["M ", "+ y"]);
+    let of_file = fs.view().snapshot_diff(&fs.hdfs(), "/r/h", "s", "", "", 9);
+    assert!(matches!(of_file, Err(Failure::Fs(error)) if error.kind == ErrorKind::AccessControl));
     for (path, to, cursor) in
         [("/", "", ""), ("/r", "none", ""), ("/r", "", "zz"), ("/r", "", "00")]
     {
