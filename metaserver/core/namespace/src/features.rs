@@ -22,6 +22,10 @@ pub const SHORTER_COMMIT: Feature = Feature { format: Format::V4, name: "A short
 pub const LENGTH_AFTER_CUT: Feature =
     Feature { format: Format::V4, name: "The length during a truncation" };
 
+/// A truncation during a rolling upgrade copies its block, so that DataNodes keep the former one.
+pub const COPY_IN_UPGRADE: Feature =
+    Feature { format: Format::V6, name: "A truncation by copy during a rolling upgrade" };
+
 /// A second truncation during the first one fails with `AlreadyBeingCreated`.
 pub const BUSY_TRUNCATE: Feature =
     Feature { format: Format::V6, name: "The error of a second truncation" };

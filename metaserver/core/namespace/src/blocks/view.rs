@@ -151,6 +151,19 @@ impl<R: Rows + ?Sized> View<'_, R> {
         self.ids(&keys::lease_file_prefix(RECOVERY_HOLDER), Bound::Unbounded, limit)
     }
 
+    /// Lists the ids of the blocks that truncations make by a copy, in the first 1000 recoveries.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    pub fn unfinished_copies(&self) -> Result<Vec<u64>, RowsError> {
+        let mut copies = Vec::new();
+        for file in self.recovering_files(1000)? {
+            let last = self.file_end(file)?.and_then(|end| end.last);
+            copies.extend(last.filter(|last| last.copy_of().is_some()).map(|last| last.block.id));
+        }
+        Ok(copies)
+    }
+
     /// Lists the inode ids of open files in order, after the id `after`. Deleted trees may still
     /// have some.
     ///

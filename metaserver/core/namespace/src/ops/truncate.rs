@@ -1,7 +1,7 @@
 //! Truncates files, with the rules of `FSDirTruncateOp`.
 //!
 //! If the new end is inside a block, the file stays open until DataNodes have cut its replicas. If a
-//! snapshot has that block, they copy it instead.
+//! snapshot has that block, or during a rolling upgrade, they copy it instead.
 
 use super::leases::OpenAttempt;
 use super::{fail, ids};
@@ -9,8 +9,9 @@ use crate::batch::{Actor, Batch};
 use crate::blocks::FileBlock;
 use crate::error::{ErrorKind, Failure};
 use crate::events::Event;
-use crate::features::{BUSY_TRUNCATE, LENGTH_AFTER_CUT, TRUNCATE_QUOTA};
+use crate::features::{BUSY_TRUNCATE, COPY_IN_UPGRADE, LENGTH_AFTER_CUT, TRUNCATE_QUOTA};
 use crate::inode::layout::Layout;
+use crate::keys;
 use crate::path::resolve::resolve_path;
 use crate::permission::access::Access;
 use crate::permission::{Checks, check_access};
@@ -72,6 +73,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             verify_quota(resolved.ancestors(), 0, Delta::resize(inode, needed))?;
             verify_total(resolved.ancestors(), Delta::resize(inode, full))?;
             reserved = self.rest_of_block(file, cut);
+            is_copied |= self.state.format.has(COPY_IN_UPGRADE)
+                && self.overlay.raw(keys::ROLLING_UPGRADE_KEY)?.is_some();
         }
         if inode.is_inline()
             && (1..present).contains(&length)

@@ -624,6 +624,25 @@ fn from_format_6_on_the_start_of_a_rolling_upgrade_ends_safe_mode() {
 }
 
 #[test]
+fn from_format_6_on_a_truncation_during_a_rolling_upgrade_copies_its_block() {
+    for (format, copies) in [(Format::V5, false), (Format::V6, true)] {
+        let mut fs = with_pool();
+        fs.apply(Op::RaiseFormat(format)).unwrap();
+        let source = write(&mut fs, "/f", &[100])[0];
+        fs.must(Mutation::SetRollingUpgrade { in_progress: true });
+        fs.must(Mutation::Truncate { path: "/f".into(), length: 50 });
+        let (_, last) = locate(&fs, "/f", 0, 0).last.unwrap();
+        assert_eq!(fs.view().unfinished_copies().unwrap().len(), usize::from(copies));
+        assert!(fs.view().block_by_id(source.id).unwrap().is_some());
+        let cut = start_recovery(&mut fs, last.block);
+        commit_recovery(&mut fs, cut).unwrap();
+        assert_eq!((blocks(&fs, "/f"), cut.length), (vec![(0, cut)], 50));
+        assert_eq!(fs.view().block_by_id(source.id).unwrap().is_none(), copies);
+        check::check_rows(&fs.rows);
+    }
+}
+
+#[test]
 fn from_format_6_on_a_second_truncation_is_told_of_the_first() {
     let mut fs = with_pool();
     fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
