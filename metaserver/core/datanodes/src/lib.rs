@@ -178,6 +178,8 @@ pub struct BlockRisks {
     pub missing_unreplicated: u64,
     /// Blocks of files of which no replica is recorded, not even on a dead DataNode.
     pub unreported: u64,
+    /// Blocks that no file has any more, and whose replicas are not all deleted yet.
+    pub removed: u64,
     /// Under-replicated blocks with at most one replica in service. They are copied first.
     pub last_replica: u64,
 }

@@ -53,6 +53,8 @@ fn storage(server: &ServerState) -> StorageTotals {
         known.datanodes(now).into_iter().map(|own| super::datanodes::status(known, own)),
     );
     let pool = server.node().map(|node| node.view(|view| view.block_pool()));
+    let copies =
+        server.node().and_then(|node| node.view(|view| view.unfinished_copies()).ok()?.ok());
     StorageTotals {
         // A pool that cannot be read may exist.
         has_block_pool: !matches!(pool, Some(Ok(Ok(None)))),
@@ -60,7 +62,7 @@ fn storage(server: &ServerState) -> StorageTotals {
         checking: known.is_checking(now),
         blocks: known.blocks_status(),
         reported: known.block_load().reported,
-        total_blocks: Some(known.total_blocks()),
+        total_blocks: Some(known.total_blocks(&copies.unwrap_or_default())),
         ignored_disks: known.counts(now).ignored_disks as u64,
         rejects_data_nodes: known.rejects_datanodes(now),
         ..StorageTotals::of(&datanodes)

@@ -97,6 +97,7 @@ impl Source for Monitored {
             true => Some(Default::default()),
             false => datanodes.blocks_status().zip(datanodes.block_risks()),
         };
+        let copies = backend.peek(|view| Ok(view.unfinished_copies()?));
         let known = datanodes.datanodes(Instant::now());
         let excess = known.iter().map(|node| datanodes.excess_replicas(&node.registration.uuid));
         Facts {
@@ -115,7 +116,7 @@ impl Source for Monitored {
             excess_replicas: excess.sum(),
             datanodes: known,
             slowest: datanodes.slowest(Instant::now()),
-            total_blocks: datanodes.total_blocks(),
+            total_blocks: datanodes.total_blocks(&copies.unwrap_or_default()),
             blocks,
             rpc: self.rpc.clone(),
             waiting_calls: self.server.load().waiting(),

@@ -29,6 +29,9 @@ impl Manager {
         };
         let origin = rules::origin(&round.pool, &round.jumps, id, &holders);
         self.findings.forget(id);
+        if origin == Origin::Own && stored.is_none() && !holders.is_empty() {
+            self.findings.removed.insert(id);
+        }
         self.held.set(id, origin == Origin::Held && stored.is_none() && !holders.is_empty());
         self.first_reports.observe(id, stored, &holders, round.now);
         let tiered =
@@ -159,6 +162,7 @@ impl Manager {
         }
         if (is_only_in_store || self.findings.missing.contains(id))
             && state.replicas_of(id).next().is_none()
+            && block.is_none_or(|block| block.copy_of().is_none())
         {
             self.findings.unreported.insert(id);
         }
@@ -245,7 +249,15 @@ impl Findings {
     /// Whether the last check of a block has found anything.
     pub(super) fn has(&self, id: u64) -> bool {
         let Self { under_replicated, missing, corrupt, orphaned, postponed, throttled, .. } = self;
-        let sets = [under_replicated, missing, corrupt, orphaned, postponed, &throttled.blocks];
+        let sets = [
+            under_replicated,
+            missing,
+            corrupt,
+            orphaned,
+            postponed,
+            &throttled.blocks,
+            &self.removed,
+        ];
         sets.iter().any(|set| !set.is_empty() && set.contains(id)) || self.future.contains_key(&id)
     }
 
@@ -256,6 +268,7 @@ impl Findings {
             missing,
             missing_unreplicated,
             unreported,
+            removed,
             corrupt,
             orphaned,
             future,
@@ -268,6 +281,7 @@ impl Findings {
         last_replica.remove(id);
         missing_unreplicated.remove(id);
         unreported.remove(id);
+        removed.remove(id);
         throttled.blocks.remove(id);
         future.remove(&id);
     }

@@ -138,6 +138,7 @@ struct Findings {
     /// Those of `missing` with the replication factor 1.
     missing_unreplicated: BlockSet,
     unreported: BlockSet,
+    removed: BlockSet,
     corrupt: BlockSet,
     orphaned: BlockSet,
     /// Blocks that seem newer than the namespace, with their generation stamps.
@@ -497,6 +498,7 @@ impl Manager {
             leadership.risks = BlockRisks {
                 missing_unreplicated: self.findings.missing_unreplicated.len(),
                 unreported: self.findings.unreported.len(),
+                removed: self.findings.removed.len(),
                 last_replica: self.findings.last_replica.len(),
             };
             leadership.checks = self.checks;

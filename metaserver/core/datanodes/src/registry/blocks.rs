@@ -166,9 +166,13 @@ impl Datanodes {
             || state.datanodes.iter().any(|(uuid, d)| !d.is_live(now) && !counted.contains(uuid))
     }
 
-    /// Counts the reported blocks. The leader adds the missing ones that no DataNode has reported.
-    pub fn total_blocks(&self) -> u64 {
-        self.block_load().reported + self.block_risks().map_or(0, |risks| risks.unreported)
+    /// Counts the reported blocks, and the `copies` that truncations are making. The leader adds
+    /// the missing ones that no DataNode has reported, and leaves the removed ones out.
+    pub fn total_blocks(&self, copies: &[u64]) -> u64 {
+        let BlockRisks { unreported, removed, .. } = self.block_risks().unwrap_or_default();
+        let state = self.state.read();
+        let awaited = copies.iter().filter(|id| state.replicas_of(**id).next().is_none()).count();
+        (state.replicas.blocks() + unreported + awaited as u64).saturating_sub(removed)
     }
 
     /// Returns which replicas the blocks need; `None` like [`Self::blocks_status`].

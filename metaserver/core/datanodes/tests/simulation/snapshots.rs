@@ -136,6 +136,21 @@ fn a_copy_locks_the_replicas_of_answering_datanodes_before_a_lost_one_can_stall_
 }
 
 #[test]
+fn the_total_has_a_copy_before_its_report_and_no_block_that_awaits_its_deletion() {
+    let total = |own: &Cluster| own.known().total_blocks(&own.view().unfinished_copies().unwrap());
+    let mut cluster = Cluster::new(3);
+    let copy = cluster.order_copy();
+    let source = cluster.stored(copy).unwrap().block.copy_of().unwrap().id;
+    assert_eq!(total(&cluster), 2);
+    cluster.run(60);
+    cluster.datanodes[0].kill();
+    cluster.promised.remove(&source);
+    cluster.delete_snapshot();
+    cluster.run(5);
+    assert_eq!((total(&cluster), cluster.known().block_load().reported), (1, 2));
+}
+
+#[test]
 fn a_receiver_that_wakes_after_the_next_attempt_overwrites_no_copy() {
     let mut cluster = Cluster::new(3);
     let copy = cluster.order_copy();

@@ -70,7 +70,7 @@ fn a_drill_writes_nothing_and_its_own_blocks_never_get_the_owners_objects() {
     let index = cluster.index;
     store.run(&mut cluster, 20);
     assert_eq!(cluster.known().restored_blocks().unwrap().files_with_lost_blocks, 0);
-    assert_eq!(cluster.known().total_blocks(), 2);
+    assert_eq!(cluster.known().total_blocks(&[]), 2);
     assert_eq!((cluster.index, store.objects.len(), cluster.holders(unmarked)), (index, 2, vec![]));
 
     enable(&mut cluster);
