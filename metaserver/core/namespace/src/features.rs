@@ -26,6 +26,10 @@ pub const LENGTH_AFTER_CUT: Feature =
 pub const COPY_IN_UPGRADE: Feature =
     Feature { format: Format::V6, name: "A truncation by copy during a rolling upgrade" };
 
+/// The error for a former writer says that its file is being recovered.
+pub const NAMED_RECOVERY: Feature =
+    Feature { format: Format::V6, name: "The error of a write during a recovery" };
+
 /// A second truncation during the first one fails with `AlreadyBeingCreated`.
 pub const BUSY_TRUNCATE: Feature =
     Feature { format: Format::V6, name: "The error of a second truncation" };

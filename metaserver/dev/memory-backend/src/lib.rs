@@ -347,6 +347,10 @@ impl Backend for MemoryBackend {
         self.groups.as_deref()
     }
 
+    fn host(&self) -> &str {
+        "localhost"
+    }
+
     fn time_ms(&self) -> i64 {
         let time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         i64::try_from((time + *self.time_offset.read()).as_millis()).unwrap_or(i64::MAX)

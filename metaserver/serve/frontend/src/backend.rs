@@ -187,6 +187,9 @@ pub trait Backend: HaService + 'static {
         None
     }
 
+    /// Returns the host that this server advertises.
+    fn host(&self) -> &str;
+
     /// Returns the cluster time, ms since the epoch.
     fn time_ms(&self) -> i64;
 

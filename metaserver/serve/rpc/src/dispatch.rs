@@ -86,7 +86,7 @@ async fn run(
         share.set_weight(settings.weight_of(&context.identity.user));
     }
     let mut call = Call { server, context, client, header, settings, method, audit };
-    let result = loop {
+    let mut result = loop {
         let result = handle(&mut call, frame).await;
         let Some(client) = &context.go_client else { break result };
         let error = result.as_ref().err().and_then(|error| error.kind);
@@ -98,6 +98,10 @@ async fn run(
         Box::pin(tokio::time::sleep(go_client::RETRY_INTERVAL)).await;
         call.settings = server.backend.settings();
     };
+    if let Err(RpcError { kind: Some(ErrorKind::SafeMode), message, .. }) = &mut result {
+        // Behind a Router, only this tells the client which cluster is in safe mode.
+        message.extend([" NamenodeHostName:", server.backend.host()]);
+    }
     let method = call.method;
     let is_denied = || context.peer != Peer::Any && result.as_ref().is_err_and(RpcError::is_denial);
     let command = method.audit.or_else(|| is_denied().then_some(method.name));

@@ -460,6 +460,10 @@ impl Backend for RaftBackend {
         relay::same_way(authority, &config.own.web, config.https.map(|at| at.port()), other)
     }
 
+    fn host(&self) -> &str {
+        self.server.config().own.web.rsplit_once(':').map_or("", |(host, _)| host)
+    }
+
     fn time_ms(&self) -> i64 {
         match self.server.clock().time(0) {
             // This server has not heard from a leader yet.

@@ -12,6 +12,7 @@ use crate::blocks::RECOVERY_HOLDER;
 use crate::command::MAX_HOLDER;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::events::Event;
+use crate::features::NAMED_RECOVERY;
 use crate::inode::{Inode, OpenFile, ROOT};
 use crate::keys;
 use crate::path::MAX_PATH_DEPTH;
@@ -231,7 +232,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         match &file.lease {
             None => expired("File is not open for writing".into()),
             Some(open) if open.holder != holder => {
-                expired(format!("Client (={holder}) is not the lease owner (={}", open.holder))
+                let mut reason =
+                    format!("Client (={holder}) is not the lease owner (={}", open.holder);
+                if open.holder == RECOVERY_HOLDER && self.state.format.has(NAMED_RECOVERY) {
+                    reason += "), and writes to the file whereas it is under recovery";
+                }
+                expired(reason)
             }
             Some(open) => Ok((ancestors, open.clone())),
         }

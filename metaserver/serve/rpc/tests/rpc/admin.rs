@@ -87,6 +87,7 @@ fn safe_mode_affects_them_as_in_hdfs() {
     ] {
         let (class, message) = client.call(method, &"/".to_owned()).exception();
         assert_eq!(class, "SafeModeException");
+        assert!(message.ends_with(" NamenodeHostName:localhost"), "{message}");
         assert!(
             message.starts_with(&format!("{failure}. Name node is in safe mode.\n")),
             "{message}"

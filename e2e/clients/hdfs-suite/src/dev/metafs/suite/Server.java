@@ -71,7 +71,7 @@ final class Server {
     int electionMs = service.isHa() ? 3000 : 250;
     boolean csrf = conf.getBoolean("dfs.webhdfs.rest-csrf.enabled", false);
     JSON.writeValue(configFile().toFile(), Map.of(
-        "name", name, "dataDir", name, "keyFile", "key", "advertise", "127.0.0.1",
+        "name", name, "dataDir", name, "keyFile", "key", "advertise", "localhost",
         "listen", listen, "webhdfs", Map.of("restCsrfEnabled", csrf),
         "raft", Map.of(
             "heartbeatMs", 125, "electionMinMs", electionMs, "electionMaxMs", electionMs * 3 / 2)));
