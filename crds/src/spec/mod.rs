@@ -534,6 +534,11 @@ pub struct MetadataClusterSpec {
     #[schemars(range(min = 0, max = 31536000000_i64))]
     pub access_time_precision_milliseconds: Option<u64>,
 
+    /// Whether a deleted snapshot stays until the older ones of its directory are deleted
+    /// (dfs.namenode.snapshot.deletion.ordered). Default: false. A change restarts nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ordered_snapshot_deletion: Option<bool>,
+
     /// Whether the servers write a line to the audit log for each client operation. A change
     /// restarts nothing.
     #[serde(default = "default_true")]
@@ -679,6 +684,7 @@ impl Default for MetadataClusterSpec {
             empty_trash: None,
             trash_checkpoint_interval_minutes: None,
             access_time_precision_milliseconds: None,
+            ordered_snapshot_deletion: None,
             audit_log: default_true(),
             log_level: default_log_level(),
             raft: Raft::default(),

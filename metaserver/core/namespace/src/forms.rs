@@ -19,9 +19,9 @@ use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
     COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT,
-    OPEN_FILES_INTERVAL, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS,
-    SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
-    USER_LIMITS, WRITER_HOST,
+    OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
+    SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE,
+    UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST,
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile};
@@ -121,7 +121,7 @@ form!(RestoreState { 1 => flushed_through since PIECES });
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
 form!(Saved { 1 => start since SHARED_CONTENTS, 2 => parts_before since SHARED_CONTENTS });
 form!(Sharing);
-form!(Snapshot);
+form!(Snapshot { 1 => is_deleted since ORDERED_DELETION });
 form!(SnapshotFields);
 form!(SnapshotRef);
 form!(SnapshotSchedule);

@@ -38,7 +38,7 @@ impl SnapshotLists {
                     "modificationTime": listed.snapshot.time_ms,
                     "snapshotDirectory": path::join(&directory, &listed.snapshot.name),
                     "snapshotID": listed.snapshot.id,
-                    "status": "ACTIVE",
+                    "status": if listed.snapshot.is_deleted { "DELETED" } else { "ACTIVE" },
                 })
             }));
         }

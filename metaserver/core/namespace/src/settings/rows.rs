@@ -205,5 +205,9 @@ settings! {
         22 => max_large_event_bytes_per_user: Option<u64>, "maxLargeEventBytesPerUser",
             since LARGE_EVENT_LIMIT = V6, Defaulted,
             at("limits.maxLargeEventBytesPerUser"), bounds(1..=1 << 50);
+
+        /// Whether a deleted snapshot stays until the older ones of its directory are deleted.
+        23 => ordered_snapshot_deletion: bool, "orderedSnapshotDeletion",
+            since ORDERED_DELETION = V6, Defaulted, at("orderedSnapshotDeletion");
     }
 }

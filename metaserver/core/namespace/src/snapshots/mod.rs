@@ -117,6 +117,9 @@ pub struct Snapshot {
     pub(crate) storage_policy: u8,
     /// The mark that its directory had; `None`: the survey was not complete.
     pub(crate) differences: Option<Differences>,
+    /// Its deletion waits for that of the older ones.
+    #[serde(skip)]
+    pub is_deleted: bool,
 }
 
 /// Identifies a snapshot.

@@ -130,6 +130,8 @@ pub struct Listed {
     pub status: FileStatus,
     /// The number of a directory's snapshots, or the id of a snapshot.
     pub number: u32,
+    /// The deletion of this snapshot waits for that of the older ones.
+    pub is_deleted: bool,
 }
 
 impl Listed {
@@ -141,7 +143,7 @@ impl Listed {
             storage_policy: 0,
             ..status
         };
-        Self { parent: parent.to_owned(), status, number }
+        Self { parent: parent.to_owned(), status, number, is_deleted: false }
     }
 }
 
@@ -211,8 +213,9 @@ pub async fn list(
         let is_last = page.len() < STEP;
         let bytes = page.iter().map(|one| root.len() + one.snapshot.name.len()).sum();
         grow(&mut room, page.len(), bytes).await?;
-        all.extend(page.into_iter().map(|ListedSnapshot { snapshot, status, .. }| {
-            Listed::new(root, &snapshot.name, status, snapshot.id)
+        all.extend(page.into_iter().map(|ListedSnapshot { snapshot, status, .. }| Listed {
+            is_deleted: snapshot.is_deleted,
+            ..Listed::new(root, &snapshot.name, status, snapshot.id)
         }));
         // Renames could keep the list from ending.
         if is_last || all.len() >= MAX_SNAPSHOTS as usize {

@@ -76,7 +76,7 @@ pub(super) async fn directories(call: &mut Call<'_>, _request: &[u8]) -> CallRes
     let found =
         Box::pin(snapshots::directories(call.backend(), call.client, freshness, &*call.caller()?))
             .await?;
-    let entry = |Listed { parent, status, number }| SnapshottableDirectoryStatusProto {
+    let entry = |Listed { parent, status, number, .. }| SnapshottableDirectoryStatusProto {
         dir_status: convert::status(status),
         snapshot_quota: MAX_SNAPSHOTS,
         snapshot_number: number,
@@ -95,11 +95,11 @@ pub(super) async fn list(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let found =
         Box::pin(snapshots::list(call.backend(), call.client, freshness, &*call.caller()?, &root))
             .await?;
-    let entry = |Listed { parent, status, number }| SnapshotStatusProto {
+    let entry = |Listed { parent, status, number, is_deleted }| SnapshotStatusProto {
         dir_status: convert::status(status),
         snapshot_id: number,
         parent_fullpath: parent.into_bytes(),
-        is_deleted: false,
+        is_deleted,
     };
     let list = SnapshotListingProto { snapshot_listing: found.into_iter().map(entry).collect() };
     encode(&GetSnapshotListingResponseProto { snapshot_list: Some(list) })

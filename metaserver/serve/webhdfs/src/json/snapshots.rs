@@ -18,7 +18,7 @@ pub(crate) fn directories(found: Option<&[Listed]>) -> Vec<u8> {
         snapshot_quota: u32,
     }
     let list =
-        found.unwrap_or_default().iter().map(|Listed { parent, status, number }| Directory {
+        found.unwrap_or_default().iter().map(|Listed { parent, status, number, .. }| Directory {
             dir_status: Status::of(status),
             parent_full_path: parent,
             snapshot_number: *number,
@@ -38,8 +38,8 @@ pub(crate) fn list(found: &[Listed]) -> Vec<u8> {
         #[serde(rename = "snapshotID")]
         id: u32,
     }
-    let list = found.iter().map(|Listed { parent, status, number }| Snapshot {
-        deletion_status: "ACTIVE",
+    let list = found.iter().map(|Listed { parent, status, number, is_deleted }| Snapshot {
+        deletion_status: if *is_deleted { "DELETED" } else { "ACTIVE" },
         dir_status: Status::of(status),
         full_path: path_of(parent, &status.name),
         id: *number,

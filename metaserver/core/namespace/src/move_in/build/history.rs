@@ -190,7 +190,16 @@ impl History {
         let with_policy = policies.find(|inode| inode.storage_policy != 0);
         let storage_policy = with_policy.map_or(0, |inode| inode.storage_policy);
         let (horizon, schedule, differences) = (self.counters.horizon, None, None);
-        let row = Snapshot { id, name, time_ms, schedule, horizon, storage_policy, differences };
+        let row = Snapshot {
+            id,
+            name,
+            time_ms,
+            schedule,
+            horizon,
+            storage_policy,
+            differences,
+            is_deleted: false,
+        };
         self.snapshots.push((snapshot.root, row));
         self.fields[top].newest.get_or_insert((id, horizon));
         chain.into_iter().for_each(|at| self.fields[at].snapshots += 1);

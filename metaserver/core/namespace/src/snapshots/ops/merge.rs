@@ -74,6 +74,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
         }
         self.overlay.set_raw(&key, None)?;
+        if previous.is_none() {
+            self.resume_deletions(root)?;
+        }
         let merging = self.snapshot_counters()?.merging.saturating_sub(1);
         self.edit_fields(ROOT, |fields| fields.counters.merging = merging)?;
         Ok(Reply::Progress { done: done as u32 + 1, more: merging > 0 })

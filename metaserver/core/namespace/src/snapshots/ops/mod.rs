@@ -9,6 +9,7 @@ mod fates;
 mod growth;
 mod guards;
 mod merge;
+mod ordered;
 mod save;
 
 use std::sync::Arc;
@@ -87,6 +88,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                          exist."
                     ));
                 };
+                if self.defer_deletion(&at, &snapshot)? {
+                    return Ok(Reply::Done);
+                }
                 self.delete_snapshot(&at, &snapshot)?;
                 if self.state.format.has(FULL_CHARGES) {
                     let merge = |batch: &mut Self| batch.merge_snapshots(MERGED_AT_ONCE);
@@ -190,8 +194,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let is_surveyed = survey::position(self)?.is_none();
         let differences = is_surveyed.then(|| self.differences_below(root)).transpose()?;
         let (name, storage_policy) = (name.into(), at.storage_policy());
-        let snapshot =
-            Snapshot { id, name, time_ms, schedule, horizon, storage_policy, differences };
+        let snapshot = Snapshot {
+            id,
+            name,
+            time_ms,
+            schedule,
+            horizon,
+            storage_policy,
+            differences,
+            is_deleted: false,
+        };
+        self.touch_directory(root.id, 0, time_ms)?;
         self.count_snapshot(&at.inodes, 1)?;
         self.store_snapshot(root.id, &snapshot)?;
         self.edit_fields(root.id, |fields| fields.newest = Some((id, horizon)))?;
@@ -243,15 +256,27 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         at: &ResolvedPath<'_>,
         snapshot: &Snapshot,
     ) -> Result<(), Failure> {
-        let (root, id) = (at.snapshottable()?.id, snapshot.id);
-        self.count_snapshot(&at.inodes, -1)?;
+        let root = at.snapshottable()?.id;
+        self.touch_directory(root, 0, self.now())?;
+        self.hide_snapshot(&at.inodes, root, snapshot)
+    }
+
+    /// `chain` has the directories from `/` to `root`.
+    fn hide_snapshot(
+        &mut self,
+        chain: &[Arc<Inode>],
+        root: u64,
+        snapshot: &Snapshot,
+    ) -> Result<(), Failure> {
+        let id = snapshot.id;
+        self.count_snapshot(chain, -1)?;
         self.overlay.set_raw(&by_name(root, snapshot.name.as_bytes()), None)?;
         self.overlay.set_raw(&by_id(SnapshotRef { root, id }), None)?;
         let newest = newest_below(self, root, OPEN)?.map(|found| (found.id, found.horizon));
         self.edit_fields(root, |fields| fields.newest = newest)?;
         // Only the merge finds out what an earlier snapshot keeps too.
         if !self.state.format.has(FULL_CHARGES) || newest_below(self, root, id)?.is_none() {
-            at.inodes.iter().try_for_each(|directory| self.refund(id, directory.id))?;
+            chain.iter().try_for_each(|directory| self.refund(id, directory.id))?;
         }
         let merge = keys::encode(&Merge { root, last: Default::default(), refunded: 0 })?;
         self.overlay.set_raw(&Section::Deleted.key(id), Some(merge))?;
@@ -260,13 +285,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         })?)
     }
 
-    /// Counts a new or deleted snapshot of the last inode in `chain`, and updates its time.
+    /// Counts a new or deleted snapshot of the last inode in `chain`.
     ///
     /// Later changes of the command are not saved.
     fn count_snapshot(&mut self, chain: &[Arc<Inode>], change: i32) -> Result<(), RowsError> {
-        if let Some(root) = chain.last() {
-            self.touch_directory(root.id, 0, self.now())?;
-        }
         self.save_for_snapshots()?;
         chain.iter().try_for_each(|directory| {
             self.edit_fields(directory.id, |fields| {

@@ -399,6 +399,33 @@ fn the_lost_end_of_a_shared_block_is_not_replaced_by_other_bytes() {
 }
 
 #[test]
+fn with_ordered_deletion_a_snapshot_stays_until_the_older_ones_are_deleted() {
+    let settings = Settings { ordered_snapshot_deletion: true, ..Settings::default() };
+    let mut fs = Fs::formed(Some(Format::V6), settings);
+    fs.must(mkdirs("/r/kept"));
+    fs.must(allow("/r"));
+    let long = "z".repeat(255);
+    for name in ["a", "b", long.as_str(), "c#4", "c"] {
+        fs.must(create_snapshot("/r", name));
+    }
+    fs.must(delete("/r/kept", true));
+    let mut listed_without = |names: &[&str]| {
+        for name in names {
+            fs.must(delete_snapshot("/r", name));
+        }
+        merge(&mut fs);
+        let all = fs.view().snapshots(&fs.hdfs(), "/r", "", 9).unwrap().into_iter();
+        Vec::from_iter(all.map(|it| format!("{:.3} {}", it.snapshot.name, it.snapshot.is_deleted)))
+    };
+    let marked = listed_without(&["b", "b#1", long.as_str(), "c"]);
+    assert_eq!(marked, ["a false", "b#1 true", "c true", "c#4 false", "zzz true"]);
+    assert_eq!(listed_without(&["a"]), ["c true", "c#4 false"]);
+    assert!(listed_without(&["c#4"]).is_empty());
+    assert_eq!(counts(&fs, "/r"), [1, 0, 0, 0]);
+    fs.must(disallow("/r"));
+}
+
+#[test]
 fn a_block_that_only_snapshots_have_is_cut_only_to_an_object_with_all_their_bytes() {
     let mut fs = with_root();
     let block = write(&mut fs, "/r/f", 60);

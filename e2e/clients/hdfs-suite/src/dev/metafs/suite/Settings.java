@@ -33,6 +33,9 @@ final class Settings {
     if (snapshots != DFSConfigKeys.DFS_NAMENODE_SNAPSHOT_MAX_LIMIT_DEFAULT) {
       settings.put("maxSnapshotsPerDirectory", snapshots);
     }
+    if (conf.getBoolean("dfs.namenode.snapshot.deletion.ordered", false)) {
+      settings.put("orderedSnapshotDeletion", true);
+    }
     // A NameNode always starts with these.
     settings.put("leaseSoftLimitSeconds", 60);
     settings.put("events", Map.of("maxBytes", 1 << 24));
