@@ -10,10 +10,6 @@ use crate::names::Group;
 use crate::view::datanodes::{DataNodesView, REPORT_TIMEOUT_SECONDS};
 use crate::view::{MemberView, View};
 
-/// A return to the former template after a longer time is a change like any other. Without the
-/// wait, it would leave all servers of a healthy cluster without locations.
-const ROLLBACK_SECONDS: u64 = 24 * 3600;
-
 /// Returns why the step of `decision` must wait, in whole sentences.
 pub fn why_held(view: &View, datanodes: &DataNodesView, decision: &Decision) -> Option<String> {
     let interrupted = match decision.step.as_ref()? {
@@ -38,10 +34,10 @@ fn has_just_started(member: &MemberView) -> bool {
     member.server.as_ref().is_some_and(|server| server.uptime_seconds < REPORT_TIMEOUT_SECONDS)
 }
 
-/// Whether a rollout was reverted soon, or before it had reached all servers of a StatefulSet.
+/// Whether the servers of a StatefulSet are returning to their former template.
 ///
-/// Those that it had not reached have the present template again, and have run for the longest.
-/// They still have their reports.
+/// Servers that the reverted rollout had not reached show that too: they have the present template
+/// again, and have run for the longest.
 fn is_reverted(view: &View) -> bool {
     [Group::Voters, Group::ReadReplicas].into_iter().any(|group| {
         let longest_uptime = |outdated: bool| {
@@ -53,8 +49,7 @@ fn is_reverted(view: &View) -> bool {
                 .max()
         };
         longest_uptime(true).is_some_and(|old| {
-            (view.rolled_back.contains(&group) && old < ROLLBACK_SECONDS)
-                || longest_uptime(false) > Some(old)
+            view.rolled_back.contains(&group) || longest_uptime(false) > Some(old)
         })
     })
 }

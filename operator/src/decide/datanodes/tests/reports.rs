@@ -95,11 +95,12 @@ fn a_revert_in_mid_rollout_does_not_wait_for_the_server_that_lacks_reports() {
 }
 
 #[test]
-fn a_revert_of_a_finished_rollout_waits_only_after_a_day() {
-    for (uptime, goes_on) in [(9_000, true), (90_000, false)] {
+fn a_revert_of_a_finished_rollout_never_waits() {
+    for uptime in [9_000, 90_000, 90_000_000] {
         let mut view = with_servers([(true, uptime), (true, uptime), (false, 60)]);
+        assert!(!restarts_a_server(&view));
         view.rolled_back = vec![Group::Voters];
-        assert_eq!(restarts_a_server(&view), goes_on);
+        assert!(restarts_a_server(&view), "{uptime}");
     }
 }
 
