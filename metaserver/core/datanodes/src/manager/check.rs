@@ -37,10 +37,8 @@ impl Manager {
         let tiered =
             stored.and_then(|own| self.backup.tiered_replicas(state, &own.block, &holders));
         self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
-        if let Some(finished) = stored.filter(|own| !own.block.is_being_written()) {
-            self.copies.await_pipeline(state, finished.block.block, round.now);
-        }
         self.copies.settle(state, id, stored, &holders);
+        self.copies.await_pipeline(state, id, stored, &holders, round.now);
         state.reservations.release_block(id, |_, purpose| match stored {
             // A block may be newer than the view.
             None => id <= round.pool.last_block,

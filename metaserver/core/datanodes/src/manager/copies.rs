@@ -85,6 +85,9 @@ pub(super) struct Copies {
     /// a new block's replicas arrive one after another.
     fresh: BlockSet,
     pending: BTreeMap<u64, Pending>,
+    /// Blocks whose wait for the reports of their pipeline has begun. A replica that is never
+    /// finalized must not start another.
+    awaited: BlockSet,
     /// Bytes of the pending copies, by UUID.
     load: BTreeMap<String, u64>,
     /// The UUIDs of those with at least [`MAX_LOAD`].
@@ -102,6 +105,7 @@ impl Copies {
             queues: Default::default(),
             fresh: BlockSet::default(),
             pending: BTreeMap::new(),
+            awaited: BlockSet::default(),
             load: BTreeMap::new(),
             busy: BTreeSet::new(),
             rng: StdRng::seed_from_u64(seed),
@@ -216,10 +220,30 @@ impl Copies {
     }
 
     /// As in HDFS, a finished block is not copied while the reports of its pipeline are due.
-    pub fn await_pipeline(&mut self, state: &State, block: Block, now: Instant) {
-        let late = state.reservations.unreported(block.id).filter_map(|at| state.datanodes.at(at));
-        let datanodes = Vec::from_iter(late.map(|own| own.registration.uuid.clone()));
-        if !datanodes.is_empty() {
+    pub fn await_pipeline(
+        &mut self,
+        state: &State,
+        id: u64,
+        stored: Option<&StoredBlock>,
+        holders: &[Holder],
+        now: Instant,
+    ) {
+        let Some(finished) = stored.filter(|own| !own.block.is_being_written()) else {
+            self.awaited.remove(id);
+            return;
+        };
+        let block = finished.block.block;
+        let reserved = state.reservations.unreported(id).filter_map(|at| state.datanodes.at(at));
+        let mut datanodes = Vec::from_iter(reserved.map(|own| own.registration.uuid.clone()));
+        // A long write outlasts its reservations, and a new leader has none.
+        let finishing = holders
+            .iter()
+            .filter(|own| own.condition(&block) == Condition::Finishing && !own.standing.is_stale);
+        datanodes.extend(finishing.map(|own| state.uuid(own).to_owned()));
+        if datanodes.is_empty() {
+            self.awaited.remove(id);
+        } else if !self.awaited.contains(id) {
+            self.awaited.insert(id);
             let reports = Pending { block, datanodes, since: now, is_sent: true, is_copy: false };
             self.pending.entry(block.id).or_insert(reports);
         }

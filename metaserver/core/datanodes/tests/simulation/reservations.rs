@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use metafs_datanodes::{Heartbeat, StorageReport, placement};
+use metafs_datanodes::{Heartbeat, ReplicaState, StorageReport, placement};
 
 use crate::cluster::Cluster;
+use crate::datanode::replica;
 
 #[test]
 fn a_deletion_and_a_lease_recovery_release_the_room_of_a_block() {
@@ -113,4 +114,24 @@ fn a_new_block_is_copied_only_when_the_report_of_its_pipeline_is_overdue() {
     assert_eq!(cluster.commands, 0);
     cluster.run(20);
     assert_eq!(cluster.holders(id).len(), 2);
+}
+
+#[test]
+fn a_long_write_is_copied_only_when_its_last_report_is_overdue() {
+    for (is_reported, copies) in [(true, 0), (false, 1)] {
+        let mut cluster = Cluster::new(3);
+        let id = cluster.begin(2, &[0, 1]);
+        let empty = cluster.stored(id).unwrap().block.block;
+        cluster.datanodes[1].store(replica(empty, ReplicaState::BeingWritten));
+        cluster.run(5);
+        cluster.finish(id, &[0], false);
+        cluster.run(10);
+        assert_eq!(cluster.commands, 0);
+        if is_reported {
+            let block = cluster.stored(id).unwrap().block.block;
+            cluster.send(block, &[1], ReplicaState::Finalized);
+        }
+        cluster.run(20);
+        assert_eq!((cluster.commands, cluster.status().pending_copies), (copies, 0));
+    }
 }
