@@ -22,6 +22,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
+use crate::telemetry::log_repeats::RepeatLimit;
 use crate::telemetry::log_writer::{FlushGuard, LogWriter};
 
 /// Why logging cannot start.
@@ -57,7 +58,7 @@ pub fn start(config: &LogConfig) -> Result<(LogFilter, FlushGuard), StartError> 
     let (filter, handle) = reload::Layer::new(parse(filter)?);
     let (writer, guard) = LogWriter::start(io::stderr())?;
     let output = writer.clone();
-    let registry = tracing_subscriber::registry().with(filter);
+    let registry = tracing_subscriber::registry().with(filter).with(RepeatLimit::default());
     match format {
         LogFormat::Text => {
             let layer = fmt::layer().with_ansi(false).event_format(TextFormat::default());
