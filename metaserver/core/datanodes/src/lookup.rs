@@ -1,6 +1,7 @@
 //! Answers questions about DataNodes and replicas.
 
 use std::borrow::Cow;
+use std::collections::HashSet;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -8,10 +9,12 @@ use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
+use parking_lot::RwLockReadGuard;
 use rand::Rng;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::datanode::Datanode;
+use crate::fleet::Tally;
 use crate::locality::Position;
 use crate::placement::{self, Choice, Policy};
 use crate::rules::Holder;
@@ -35,18 +38,23 @@ impl State {
         self.datanodes.values().filter(move |datanode| datanode.is_in_service(now))
     }
 
+    /// Returns the totals at a time. Drop the result before you ask again.
+    pub fn tally(&self, now: Instant) -> RwLockReadGuard<'_, Tally> {
+        self.datanodes.tally(&self.reservations, now)
+    }
+
     pub fn counts(&self, now: Instant) -> DatanodeCounts {
-        self.datanodes.tally(now).counts
+        self.tally(now).counts
     }
 
     /// Counts the DataNodes in service that have a working storage of a type.
     pub fn count_with(&self, storage_type: StorageType, now: Instant) -> usize {
-        self.datanodes.tally(now).all(storage_type, 0).iter().map(|list| list.len()).sum()
+        self.tally(now).all(storage_type, 0).iter().map(|list| list.len()).sum()
     }
 
     /// Whether the DataNodes in service are in several racks.
     pub fn has_racks(&self, now: Instant) -> bool {
-        self.datanodes.tally(now).racks() > 1
+        self.tally(now).racks() > 1
     }
 
     /// Finds a client. On an unknown machine, it has the rack of a DataNode with its address.
@@ -61,7 +69,7 @@ impl State {
 
     /// Returns the highest block id and generation stamp that live DataNodes have reported.
     pub fn highest(&self, now: Instant) -> Counters {
-        self.datanodes.tally(now).highest
+        self.tally(now).highest
     }
 
     pub fn awaits_reports(&self, now: Instant) -> bool {
@@ -164,7 +172,7 @@ impl State {
         now: Instant,
     ) -> Vec<Location> {
         let request = self.adapt(request, now);
-        let tally = self.datanodes.tally(now);
+        let tally = self.tally(now);
         let policy = Policy::new(self, &tally, &request, is_fit, now);
         let location = |Choice { datanode, storage }: Choice<'_>| {
             self.location(datanode, &storage.storage, storage.kind, now)
@@ -221,17 +229,18 @@ impl State {
         now: Instant,
     ) -> Option<StorageType> {
         let any = Types { fallback: Fallback::Any, ..Types::default() };
+        let named: HashSet<&String> = request.excluded.iter().chain(&request.existing).collect();
         let has_room = |datanode: &Datanode| {
-            let uuid = &datanode.registration.uuid;
             self.room_on(datanode, any.fallbacks(), request.block_size).is_some()
                 && is_fit(datanode)
-                && !request.excluded.contains(uuid)
-                && !request.existing.contains(uuid)
+                && !named.contains(&datanode.registration.uuid)
         };
-        let tally = self.datanodes.tally(now);
+        let tally = self.tally(now);
         let lists = any.fallbacks().iter().flat_map(|own| tally.all(*own, request.block_size));
-        let is_for_type = self.has_types
-            && lists.flatten().filter_map(|own| self.datanodes.at(own.index)).any(has_room);
+        let roomiest =
+            lists.flat_map(|list| &list[placement::roomiest(0..list.len(), named.len())]);
+        let is_for_type =
+            self.has_types && roomiest.filter_map(|own| self.datanodes.at(own.index)).any(has_room);
         is_for_type.then(|| request.types.wanted(1).first().copied())?
     }
 }

@@ -104,12 +104,12 @@ impl Reservations {
         })
     }
 
-    pub fn release_block(&mut self, block: u64, ends: impl Fn(Index, Purpose) -> bool) {
+    /// Returns the DataNodes with those reservations of a block that `ends` selects.
+    pub fn ending(&self, block: u64, ends: impl Fn(Index, Purpose) -> bool) -> Vec<Index> {
         let all = self.by_block.range((block, 0)..=(block, Index::MAX)).map(|(_, at)| *at);
-        let ended = Vec::from_iter(all.filter(|&at| {
+        Vec::from_iter(all.filter(|&at| {
             self.datanodes[at].rooms.get(&block).is_some_and(|(room, _)| ends(at, room.purpose))
-        }));
-        ended.into_iter().for_each(|datanode| self.release(block, datanode));
+        }))
     }
 
     pub fn release_datanode(&mut self, datanode: Index) {

@@ -85,6 +85,7 @@ pub(crate) struct State {
     pub datanodes: Fleet,
     /// When a DataNode was last rejected because there are too many.
     pub last_rejected: Option<Instant>,
+    /// After a release, the tally must count the DataNode again, or the placement misses its room.
     pub reservations: Reservations,
     numbers: StorageNumbers,
     pub replicas: ReplicaMap,
@@ -220,12 +221,27 @@ impl State {
                 self.replicas_of(id).any(|(at, _)| storages.with_number(at).is_some());
             let storage = storages.get(&target.storage).filter(|_| !is_reported);
             if let Some(storage_type) = storage.and_then(|own| own.kind.storage_type()) {
+                let is_replacement = self.reservations.contains(id, datanode.index);
                 self.reservations.reserve(
                     id,
                     datanode.index,
                     Room { purpose, storage_type, bytes },
                 );
+                // While there is room for more, the lists can wait for the next heartbeat.
+                if is_replacement || self.room_on(datanode, &[storage_type], bytes).is_none() {
+                    let index = datanode.index;
+                    self.datanodes.recount(index);
+                }
             }
+        }
+    }
+
+    /// Ends the selected reservations of a block.
+    pub fn release(&mut self, id: u64, ends: impl Fn(&Datanode, Purpose) -> bool) {
+        let ends = |at, purpose| self.datanodes.at(at).is_none_or(|own| ends(own, purpose));
+        for index in self.reservations.ending(id, ends) {
+            self.reservations.release(id, index);
+            self.datanodes.recount(index);
         }
     }
 

@@ -13,6 +13,7 @@ use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use crate::Registration;
 use crate::datanode::Datanode;
+use crate::reservations::Reservations;
 use lists::Lists;
 pub use tally::DatanodeCounts;
 pub(crate) use tally::{Listed, Tally};
@@ -73,15 +74,20 @@ impl Fleet {
     }
 
     /// Returns the totals at a time. Drop the result before you ask again.
-    pub fn tally(&self, now: Instant) -> RwLockReadGuard<'_, Tally> {
+    pub fn tally(&self, reservations: &Reservations, now: Instant) -> RwLockReadGuard<'_, Tally> {
         let tally = self.tally.read();
         if tally.next_outdated(now).is_none() {
             return tally;
         }
         drop(tally);
         let mut tally = self.tally.write();
-        tally.update(&self.by_index, now);
+        tally.update(&self.by_index, reservations, now);
         RwLockWriteGuard::downgrade(tally)
+    }
+
+    /// Has a DataNode counted again, because its reservations have changed.
+    pub fn recount(&mut self, index: Index) {
+        self.tally.get_mut().mark_changed(index);
     }
 
     pub fn at_mut(&mut self, index: Index) -> Option<&mut Datanode> {

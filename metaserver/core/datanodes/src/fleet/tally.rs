@@ -16,7 +16,8 @@ use crate::Capacity;
 use crate::StorageKind::{Archive, Disk, Nvdimm, Provided, Ssd};
 use crate::datanode::Datanode;
 use crate::locality::Area;
-use crate::placement::choose_storage;
+use crate::placement::largest_block;
+use crate::reservations::Reservations;
 
 /// Numbers of DataNodes, unless a field says otherwise.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -101,7 +102,7 @@ impl Space {
 /// A DataNode in a list. All lists of a storage type have the same order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Listed {
-    /// The most room on one of its disks, [`rounded`].
+    /// The largest block that it has room for, [`rounded`].
     room: u64,
     pub index: Index,
 }
@@ -152,7 +153,7 @@ impl Tally {
     }
 
     /// Returns the stale or the other DataNodes in service that have a working storage of a type
-    /// with so much room. Some may have up to 1% less, and reservations do not count.
+    /// with so much room. Some may have up to 1% less, or reservations since their last heartbeat.
     pub fn list(
         &self,
         area: Area<'_>,
@@ -183,13 +184,21 @@ impl Tally {
         self.changed.first().copied().or(early.or(late).map(|(_, index)| *index))
     }
 
-    pub(super) fn update(&mut self, datanodes: &[Option<Datanode>], now: Instant) {
+    pub(super) fn update(
+        &mut self,
+        datanodes: &[Option<Datanode>],
+        reservations: &Reservations,
+        now: Instant,
+    ) {
         self.shares.resize_with(datanodes.len(), Share::default);
         let mut has_lost_highest = false;
         while let Some(index) = self.next_outdated(now) {
             self.changed.remove(&index);
             let old = std::mem::take(&mut self.shares[index]);
-            let new = datanodes[index].as_ref().map(|own| self.share(own, now)).unwrap_or_default();
+            let new = datanodes[index]
+                .as_ref()
+                .map(|own| self.share(own, reservations, now))
+                .unwrap_or_default();
             has_lost_highest |= old.highest.lead(new.highest) > 0
                 && (old.highest.block == self.highest.block
                     || old.highest.stamp == self.highest.stamp);
@@ -202,7 +211,7 @@ impl Tally {
         }
     }
 
-    fn share(&self, datanode: &Datanode, now: Instant) -> Share {
+    fn share(&self, datanode: &Datanode, reservations: &Reservations, now: Instant) -> Share {
         let mut share = Share {
             counts: DatanodeCounts::of(datanode, now),
             valid_from: datanode.deadlines().filter(|time| *time <= now).max(),
@@ -217,8 +226,8 @@ impl Tally {
             let is_stale = datanode.is_stale(now);
             for kind in [Disk, Ssd, Archive, Provided, Nvdimm] {
                 if let Some(own) = kind.storage_type().filter(|_| datanode.storages.has(kind)) {
-                    let disk = choose_storage(datanode.storages.reports().iter(), own, 0, 0);
-                    let room = disk.map_or(0, |disk| rounded(disk.remaining));
+                    let reserved = reservations.bytes(datanode.index, own);
+                    let room = rounded(largest_block(datanode.storages.reports(), own, reserved));
                     let listed = Listed { room, index: datanode.index };
                     let areas = datanode.position().areas().chain([Area::Rack(&datanode.rack)]);
                     share.lists.extend(areas.map(|area| (self.key(area, own, is_stale), listed)));

@@ -39,7 +39,7 @@ impl Manager {
         self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
         self.copies.settle(state, id, stored, &holders);
         self.copies.await_pipeline(state, id, stored, &holders, round.now);
-        state.reservations.release_block(id, |_, purpose| match stored {
+        state.release(id, |_, purpose| match stored {
             // A block may be newer than the view.
             None => id <= round.pool.last_block,
             Some(StoredBlock { block, .. }) => {

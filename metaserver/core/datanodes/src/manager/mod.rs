@@ -437,7 +437,7 @@ impl Manager {
         let datanodes = Arc::clone(&self.datanodes);
         self.checks += ids.len() as u64;
         let found = block_scan::look_up(view, ids)?;
-        // Choosing the targets of a copy looks at all DataNodes if few can take it.
+        // Choosing the targets of a copy looks at hundreds of DataNodes if few can take it.
         for ids in ids.chunks(if may_copy { SLICE / 8 } else { SLICE }) {
             datanodes.state.write_slice(|state| {
                 for id in ids {

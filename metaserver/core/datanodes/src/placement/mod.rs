@@ -14,6 +14,7 @@ mod search;
 
 use std::collections::{BTreeMap, HashSet};
 use std::net::IpAddr;
+use std::ops::Range;
 use std::time::Instant;
 
 use metafs_namespace::storage_type::StorageType;
@@ -32,6 +33,9 @@ pub const DEFAULT_RACK: &str = "/default-rack";
 
 /// So many transfers never overload a DataNode, however idle the others are.
 const MIN_OVERLOAD: usize = 16;
+
+/// A search compares so many DataNodes of a list, besides those that its request rules out.
+const MAX_COMPARED: usize = 128;
 
 /// What a new block needs, or a pipeline that lost a DataNode.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -89,6 +93,33 @@ pub fn choose_storage<'a>(
         }
     }
     largest.filter(|_| room >= block_size.saturating_add(reserved))
+}
+
+/// Returns the size of the largest block for which [`choose_storage`] finds room, or else 0.
+pub(crate) fn largest_block(
+    storages: &[StorageReport],
+    storage_type: StorageType,
+    reserved: u64,
+) -> u64 {
+    let usable =
+        storages.iter().filter(|own| !own.failed && own.kind.storage_type() == Some(storage_type));
+    let rooms = usable.map(|own| own.remaining);
+    if reserved == 0 {
+        return rooms.max().unwrap_or(0);
+    }
+    let (mut rooms, mut sum, mut largest) = (Vec::from_iter(rooms), 0_u64, 0_u64);
+    rooms.sort_unstable();
+    for room in rooms.into_iter().rev() {
+        sum = sum.saturating_add(room);
+        largest = largest.max(room.min(sum.saturating_sub(reserved)));
+    }
+    largest
+}
+
+/// Returns the positions to compare in a list of the tally, which ends with the most room. So many
+/// DataNodes that are `ruled_out` cannot hide the others.
+pub(crate) fn roomiest(list: Range<usize>, ruled_out: usize) -> Range<usize> {
+    list.end.saturating_sub(MAX_COMPARED + ruled_out).max(list.start)..list.end
 }
 
 /// Returns the limit of replicas of a block on one rack.

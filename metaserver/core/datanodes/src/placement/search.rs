@@ -2,16 +2,16 @@
 //!
 //! It draws DataNodes at random from the area in which the best ones are, and takes the first that
 //! no other can beat. If the draws fail, it draws from each rack of the block and from the rest
-//! separately. Only where those fail too does it compare all DataNodes that have room.
+//! separately. Only where those fail too does it compare the DataNodes with the most room.
 //!
-//! Stale DataNodes have lists of their own. Excluded ones make the draws fail only if the request
-//! names nearly all, and then the comparison costs about as much as reading the request.
+//! The lists leave out full and leaving DataNodes, and stale ones have their own. So the limit of
+//! the comparison matters only if nearly all are busy, or lack less than 1% of the block's size.
 
 use metafs_namespace::storage_type::StorageType;
 use rand::Rng;
 
 use super::candidates::Candidates;
-use super::{Choice, Demand, Policy};
+use super::{Choice, Demand, Policy, roomiest};
 use crate::datanode::Datanode;
 use crate::fleet::Index;
 use crate::locality::{Area, Distance, Position};
@@ -133,8 +133,10 @@ impl<'a> Search<'a> {
     ) -> Option<Choice<'a>> {
         let pool = self.pool(area, without, types);
         let drawn = self.draw(&pool, |own| !own.is_avoided, rng);
-        let all = (0..pool.count).filter_map(|at| self.choice_at(&pool, at));
-        drawn.or_else(|| self.compare(all, rng))
+        let (first, ruled_out) =
+            (pool.lists[0].count, self.policy.unusable.len() + self.chosen.len());
+        let compared = roomiest(0..first, ruled_out).chain(roomiest(first..pool.count, ruled_out));
+        drawn.or_else(|| self.compare(compared.filter_map(|at| self.choice_at(&pool, at)), rng))
     }
 
     fn pool(&self, area: Area<'_>, without: &[&str], types: [StorageType; 2]) -> Pool<'a> {

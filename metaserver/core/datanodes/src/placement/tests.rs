@@ -1,6 +1,7 @@
 use std::cell::Cell;
 use std::net::Ipv4Addr;
 
+use metafs_namespace::blocks::Target;
 use metafs_namespace::settings::Service;
 use metafs_types::{Machine, MachinesUpdate};
 use proptest::prelude::*;
@@ -8,6 +9,7 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
 use super::*;
+use crate::reservations::Purpose;
 use crate::{Registration, STALE_AFTER, StorageKind};
 
 struct Described {
@@ -246,6 +248,68 @@ fn a_new_block_visits_few_datanodes_if_nearly_all_are_stale() {
     }
 }
 
+/// Registers DataNodes in one rack, each with so much room, and counts them.
+fn uniform(count: usize, room: u64) -> (State, Instant) {
+    let numbered = |number: usize| {
+        let mut own = datanodes(&[0]).remove(0);
+        own.registration.uuid = number.to_string();
+        own.registration.host_name = format!("dn-{number}");
+        own.storages[0].remaining = room;
+        own
+    };
+    let (state, now) = registered(&Vec::from_iter((0..count).map(numbered)));
+    assert_eq!(state.counts(now).in_service, count);
+    (state, now)
+}
+
+/// Returns the UUIDs of the chosen DataNodes, and the number of visits.
+fn visit(state: &State, request: &Request, are_fit: bool, now: Instant) -> (Vec<String>, usize) {
+    let visits = Cell::new(0_usize);
+    let is_fit = |_: &Datanode| {
+        visits.set(visits.get() + 1);
+        are_fit
+    };
+    let chosen = state.choose(request, &is_fit, &mut StdRng::seed_from_u64(1), now);
+    state.lacking_type(request, &is_fit, now);
+    (chosen.into_iter().map(|own| own.datanode.registration.uuid).collect(), visits.get())
+}
+
+#[test]
+fn reserved_and_leaving_datanodes_are_not_visited_and_released_room_is_found() {
+    let (mut state, now) = uniform(600, 150);
+    for number in 0..300_u64 {
+        let target = Target { datanode: number.to_string(), storage: String::new() };
+        state.reserve(number, &[target], 100, Purpose::Write);
+    }
+    for own in state.datanodes.select_mut(|own| own.index >= 300) {
+        own.service = Service::Decommission;
+    }
+    let request = Request { block_size: 100, ..writer(7, 1) };
+    assert_eq!(visit(&state, &request, true, now), (vec![], 0));
+    state.release(5, |_, _| true);
+    assert_eq!(visit(&state, &request, true, now), (vec!["5".to_owned()], 1));
+}
+
+#[test]
+fn visits_do_not_grow_with_datanodes_that_are_unfit_or_lack_one_byte() {
+    const ROOM: u64 = 1 << 20;
+    let [few, many] = [200, 800].map(|count| {
+        let (mut state, now) = uniform(count, ROOM);
+        state.has_types = true;
+        [(ROOM, false), (ROOM + 1, true)].map(|(block_size, are_fit)| {
+            visit(&state, &Request { block_size, ..writer(7, 3) }, are_fit, now)
+        })
+    });
+    assert_eq!(few, many);
+}
+
+#[test]
+fn the_only_datanode_that_is_not_excluded_is_found() {
+    let (state, now) = uniform(800, 0);
+    let excluded = (1..800).map(|number: usize| number.to_string()).collect();
+    assert_eq!(visit(&state, &Request { excluded, ..writer(7, 1) }, true, now).0, ["0"]);
+}
+
 /// Returns DataNodes with all kinds of racks, machines, storages, loads and states.
 fn random_state(rng: &mut StdRng) -> (State, Instant) {
     let mut all = datanodes(&[0; 30][..rng.random_range(1..30_usize)]);
@@ -299,7 +363,7 @@ fn a_search_finds_as_good_a_datanode_as_a_comparison_of_all() {
             favored,
             ..writer(rng.random_range(0..40), rng.random_range(1..7))
         };
-        let tally = state.datanodes.tally(now);
+        let tally = state.tally(now);
         let is_fit = |_: &Datanode| true;
         let policy = Policy::new(&state, &tally, &request, &is_fit, now);
         for (demand, types) in [
@@ -322,6 +386,20 @@ fn a_search_finds_as_good_a_datanode_as_a_comparison_of_all() {
 }
 
 proptest! {
+    #[test]
+    fn a_block_finds_a_disk_up_to_the_listed_size(
+        rooms in prop::collection::vec(0..20u64, 0..5),
+        reserved in 0..40u64,
+    ) {
+        let disk = |remaining| StorageReport { remaining, ..StorageReport::default() };
+        let disks = Vec::from_iter(rooms.into_iter().map(disk));
+        let largest = largest_block(&disks, StorageType::Disk, reserved);
+        for size in 1..21 {
+            let chosen = choose_storage(disks.iter(), StorageType::Disk, size, reserved);
+            prop_assert_eq!(chosen.is_some(), size <= largest);
+        }
+    }
+
     #[test]
     fn replicas_are_on_different_datanodes_and_on_two_racks(
         racks in prop::collection::vec(0..4u8, 1..12),

@@ -399,12 +399,12 @@ impl Datanodes {
 
     /// Returns the totals of all DataNodes that are not dead.
     pub fn capacity(&self, now: Instant) -> Capacity {
-        self.state.read().datanodes.tally(now).live_space.get()
+        self.state.read().tally(now).live_space.get()
     }
 
     /// Returns the totals that users are shown: those of the live DataNodes in service.
     pub fn capacity_in_service(&self, now: Instant) -> Capacity {
-        self.state.read().datanodes.tally(now).space_in_service.get()
+        self.state.read().tally(now).space_in_service.get()
     }
 }
 

@@ -50,9 +50,8 @@ impl Datanodes {
     /// Releases the room of a block on the DataNodes that its writer has given up. `kept` has the
     /// UUIDs of the others.
     pub fn release(&self, id: u64, kept: &[String]) {
-        let state = &mut *self.state.write();
-        let is_kept =
-            |at| state.datanodes.at(at).is_some_and(|own| kept.contains(&own.registration.uuid));
-        state.reservations.release_block(id, |at, own| own == Purpose::Write && !is_kept(at));
+        self.state.write().release(id, |datanode, purpose| {
+            purpose == Purpose::Write && !kept.contains(&datanode.registration.uuid)
+        });
     }
 }

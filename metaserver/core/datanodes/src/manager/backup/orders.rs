@@ -198,7 +198,7 @@ fn load(
     // A restored cluster may have other disks than the former one.
     request.types.fallback = Fallback::Any;
     // An earlier load has failed.
-    state.reservations.release_block(block.block.id, |_, purpose| purpose == Purpose::Copy);
+    state.release(block.block.id, |_, purpose| purpose == Purpose::Copy);
     let is_fit = |datanode: &Datanode| copies::may_receive(datanode, &block.block, round);
     if let Some(location) = state.choose(&request, &is_fit, &mut rng, round.now).pop() {
         state.reserve(block.block.id, &[location.target()], request.block_size, Purpose::Copy);
