@@ -16,10 +16,11 @@ use metafs_datanodes::Datanodes;
 use metafs_format::Form as _;
 use metafs_load::Load;
 use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::command::BlockOp;
 use metafs_namespace::events::log::EventPage;
 use metafs_namespace::move_out::MoveOutPhase;
 use metafs_namespace::{
-    Command, ErrorKind, Failure, FsError, Restrictions, Rows, RowsError, Settings, View,
+    Command, ErrorKind, Failure, FsError, Op, Restrictions, Rows, RowsError, Settings, View,
 };
 use metafs_store::command::{self, CommandResult};
 use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_log};
@@ -121,6 +122,17 @@ impl Replica {
     /// See [`Store::read_ahead`].
     pub fn read_ahead(&self, command: &Command) {
         self.store.read_ahead(command);
+    }
+
+    /// Loads the rows of all proposals before the first is made, so that they keep their order.
+    pub fn read_blocks_ahead(&self, proposals: &[BlockOp]) {
+        for op in proposals {
+            let command =
+                Command { time_ms: self.leader_time().unwrap_or(0), op: Op::Blocks(op.clone()) };
+            if self.should_read_ahead(&command) {
+                self.read_ahead(&command);
+            }
+        }
     }
 
     /// Runs `query` on the state that is applied at its start.

@@ -14,7 +14,7 @@ use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::BlockChanges;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::TablestoreMode;
-use metafs_namespace::{Action, Command, Op, RowsError, View};
+use metafs_namespace::{Action, Op, RowsError, View};
 
 use super::runner::{Duty, Member, Step, Term};
 use crate::backup::alarm;
@@ -193,20 +193,9 @@ fn step(
             .then(|| upload.map_or(0, |upload| upload.uploaded.index));
         let progress = Progress { applied: rows.applied(), backed_up };
         let outcome = manager.step(&view, changes, progress, Instant::now())?;
-        read_ahead(node, &outcome.proposals);
+        node.read_blocks_ahead(&outcome.proposals);
         Ok(Some(outcome))
     })
-}
-
-/// Loads the rows of all proposals before the first is made, so that they keep their order.
-fn read_ahead(node: &Replica, proposals: &[BlockOp]) {
-    for op in proposals {
-        let command =
-            Command { time_ms: node.leader_time().unwrap_or(0), op: Op::Blocks(op.clone()) };
-        if node.should_read_ahead(&command) {
-            node.read_ahead(&command);
-        }
-    }
 }
 
 async fn propose(server: &ServerState, op: Op) {

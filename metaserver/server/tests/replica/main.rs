@@ -8,5 +8,6 @@ mod damaged_log;
 mod damaged_store;
 mod files;
 mod log_size;
+mod read_ahead;
 mod snapshot;
 mod subject;

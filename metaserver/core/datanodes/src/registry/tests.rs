@@ -745,3 +745,20 @@ fn a_slow_peer_is_found_by_its_web_port_until_the_report_expires() {
     assert!(slow.iter().map(|own| own.registration.uuid.as_str()).eq(["b"]));
     assert!(datanodes.slow_datanodes(now + crate::slow::VALIDITY).is_empty());
 }
+
+#[test]
+fn a_bandwidth_outlasts_the_start_of_the_manager_but_not_the_end_of_the_term() {
+    let now = Instant::now();
+    let datanodes = Arc::new(registered(&["a", "b"], now));
+    let sent = |uuid: &str, term: u64| {
+        let heartbeat = Heartbeat { term: Some(term), ..heartbeat(&[uuid]) };
+        datanodes.heartbeat(uuid, heartbeat, now).unwrap().commands.balancer_bandwidth
+    };
+    datanodes.set_balancer_bandwidth(7);
+    let manager = crate::Manager::new(datanodes.clone(), 1, now);
+    assert_eq!([sent("a", 1), sent("a", 1)], [Some(7), None]);
+    drop(manager);
+    // Another leader may have set a newer one.
+    let _manager = crate::Manager::new(datanodes.clone(), 3, now);
+    assert_eq!(sent("b", 3), None);
+}
