@@ -12,6 +12,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.metafs.support.Metrics;
 import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Paths;
 import java.util.List;
 import java.util.Map;
 import org.apache.commons.lang3.reflect.MethodUtils;
@@ -93,17 +95,28 @@ public class OptionsTest extends ClusterTest {
     Configuration conf = cluster.conf;
     conf.setBoolean("dfs.client.read.shortcircuit", true);
     conf.set("dfs.client.context", "short-circuit");
-    if (DomainSocket.getLoadingFailureReason() == null) {
+    String socket = cluster.processes.directory + "/socket";
+    boolean hasSocket = DomainSocket.getLoadingFailureReason() == null;
+    if (hasSocket) {
       DomainSocket.disableBindPathValidation();
-      conf.set("dfs.domain.socket.path", cluster.processes.directory + "/socket._PORT");
+      conf.set("dfs.domain.socket.path", socket);
+      conf.set("dfs.datanode.bp-ready.timeout", "1s");
     } else {
       conf.setBoolean("dfs.client.use.legacy.blockreader.local", true);
       String user = UserGroupInformation.getCurrentUser().getShortUserName();
       conf.set("dfs.block.local-path-access.user", user);
     }
     byte[] inline = putInline("/inline");
-    addNodes(1);
+    int port = addNodes(1).get(0).datanode.getXferPort();
     byte[] content = client.write("/blocks", 1, BLOCK);
+    if (hasSocket) {
+      // With the fixed path, the client asks the DataNode first, and then turns to TCP.
+      Configuration fixed = new Configuration(conf);
+      fixed.set("dfs.client.context", "fixed-socket");
+      new Client(fixed).assertContent("/inline", inline);
+      Files.createSymbolicLink(Paths.get(socket + "." + port), Paths.get(socket));
+      conf.set("dfs.domain.socket.path", socket + "._PORT");
+    }
 
     Client local = new Client(conf);
     local.assertContent("/inline", inline);
