@@ -114,6 +114,12 @@ impl Event {
         path_of!(self)
     }
 
+    /// Whether its path is only a name below the path of the previous event. Whole paths would grow
+    /// with the square of a `mkdirs`. No reader gets such an event.
+    pub(crate) fn is_relative(&self) -> bool {
+        matches!(self, Self::Create { path, .. } if !path.starts_with('/'))
+    }
+
     /// The bytes that its paths and its ACL take in the log, after an event of the same command
     /// with the path `previous`. Only these parts can be far larger than the request.
     pub(crate) fn bytes_of_names(&self, previous: &str) -> usize {
@@ -126,6 +132,17 @@ impl Event {
         };
         self.path().len() - shared_length(previous, self.path()) + others
     }
+}
+
+/// Gives the relative events of a command their whole paths.
+fn with_whole_paths(mut events: Vec<Event>) -> Vec<Event> {
+    for at in 1..events.len() {
+        if events[at].is_relative() {
+            let whole = [events[at - 1].path(), events[at].path()].join("/");
+            *events[at].path_mut() = whole;
+        }
+    }
+    events
 }
 
 /// The bytes of the characters with which both paths start.

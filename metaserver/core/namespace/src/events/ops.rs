@@ -2,7 +2,7 @@
 
 use crate::batch::Batch;
 use crate::error::RowsError;
-use crate::events::Event;
+use crate::events::{Event, with_whole_paths};
 use crate::inode::Inode;
 use crate::path::MAX_PATH_DEPTH;
 use crate::path::reserved::path_within;
@@ -27,7 +27,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Returns the events of the last command. One that has failed has none.
     #[inline]
     pub fn take_events(&mut self) -> Vec<Event> {
-        std::mem::take(&mut self.events)
+        with_whole_paths(std::mem::take(&mut self.events))
     }
 
     #[inline]

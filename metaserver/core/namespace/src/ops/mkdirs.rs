@@ -175,7 +175,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.touch_directory(parent.id, 1, self.time_of_entry(parent.id, names[0]))?;
         let mut leaf = Some(leaf);
         let mut previous_mode = None;
-        let mut first = None;
+        let (mut first, earlier_events) = (None, self.events.len());
         for (index, name) in names.iter().enumerate() {
             let last = index + 1 == names.len();
             let body = match leaf.take_if(|_| last) {
@@ -224,10 +224,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.link(&inode)?;
             self.overlay.new_inode(inode.clone());
             self.mark(parent.id, Differences::between(&parent, &inode))?;
+            let start = end;
             end += 1 + name.len();
             if directory {
+                let follows_parent = self.events.len() > earlier_events;
                 self.emit(|time_ms| {
-                    created(path.get(..end).unwrap_or(path).into(), &inode, time_ms, false)
+                    let own = path.get(start..end).and_then(|own| own.strip_prefix('/'));
+                    let relative = own.filter(|own| follows_parent && own == name);
+                    let path = relative.or(path.get(..end)).unwrap_or(path);
+                    created(path.into(), &inode, time_ms, false)
                 });
             }
             first.get_or_insert(inode.id);

@@ -84,27 +84,28 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 
     fn large_bytes(&self, first: usize) -> u64 {
-        let excess = |(at, event): (usize, &Event)| {
-            let previous = at.checked_sub(1).map_or("", |at| self.events[at].path());
-            event.bytes_of_names(previous).saturating_sub(FREE_EVENT_BYTES) as u64
-        };
-        self.events.iter().enumerate().skip(first).map(excess).sum()
+        let mut previous = first.checked_sub(1).map_or("", |at| self.events[at].path());
+        let mut bytes = 0;
+        for event in self.events.iter().skip(first) {
+            bytes += event.bytes_of_names(previous).saturating_sub(FREE_EVENT_BYTES) as u64;
+            if !event.is_relative() {
+                previous = event.path();
+            }
+        }
+        bytes
     }
 
     fn name_directories_by_id(&mut self, first: usize) -> Result<(), RowsError> {
-        // The last directory, with a slash. Each event of a `mkdirs` is one level below it.
-        let mut known = (String::new(), ROOT);
-        'paths: for path in self.events.iter_mut().skip(first).flat_map(replaceable_paths) {
-            let (directory, name) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
-            let (rest, mut id) =
-                directory.strip_prefix(&known.0).map_or((directory, ROOT), |rest| (rest, known.1));
-            for component in rest.split('/').filter(|it| !it.is_empty()) {
+        let whole = self.events.iter_mut().skip(first).filter(|event| !event.is_relative());
+        'paths: for path in whole.flat_map(replaceable_paths) {
+            let Some((directory, name)) = path.rsplit_once('/') else { continue };
+            let mut id = ROOT;
+            for component in directory.split('/').filter(|it| !it.is_empty()) {
                 let Some(entry) = self.overlay.dentry(id, component.as_bytes())? else {
                     continue 'paths;
                 };
                 id = entry.child;
             }
-            known = (directory.to_owned(), id);
             *path = format!("{BY_ID}{id}/{name}");
         }
         Ok(())

@@ -57,7 +57,8 @@ impl Recorder {
         if wanted.is_none() && self.max_bytes.is_none() {
             return Ok(());
         }
-        let (txid, events) = (batch.state_id_base().saturating_add(index), batch.take_events());
+        let txid = batch.state_id_base().saturating_add(index);
+        let events = std::mem::take(&mut batch.events);
         let former = std::mem::replace(&mut self.max_bytes, wanted);
         let Some(max_bytes) = wanted else {
             self.steps.push(Step::Stop);

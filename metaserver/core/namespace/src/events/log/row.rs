@@ -11,7 +11,7 @@
 use metafs_format::FormError;
 
 use crate::error::RowsError;
-use crate::events::{Event, shared_length};
+use crate::events::{Event, shared_length, with_whole_paths};
 
 /// Marks an event that has only the rest of its path. No whole event starts with a marker.
 const OTHER_EVENT: u8 = 0xFE;
@@ -34,27 +34,38 @@ pub(super) fn append(
     shortens: bool,
 ) -> Result<(), RowsError> {
     out.extend_from_slice(&txid.to_le_bytes());
+    let events = if shortens { events } else { with_whole_paths(events) };
     append_item(out, |out| {
-        let mut previous: Option<(String, Event)> = None;
+        // The previous event's whole path, and that event with an empty path.
+        let (mut path, mut previous) = (String::new(), None);
         for mut event in events {
-            append_item(out, |out| match previous.as_ref().filter(|_| shortens) {
-                Some(previous) => append_shortened(out, &mut event, previous),
-                None => metafs_format::append(&event, out).map_err(invalid),
-            })?;
-            previous = Some((std::mem::take(event.path_mut()), event));
+            if let Some(previous) = previous.as_ref().filter(|_| shortens) {
+                append_item(out, |out| append_shortened(out, &mut event, previous, &mut path))?;
+            } else {
+                append_item(out, |out| metafs_format::append(&event, out).map_err(invalid))?;
+                path = std::mem::take(event.path_mut());
+            }
+            previous = Some(event);
         }
         Ok(())
     })
 }
 
-/// The previous event comes as its path, and as an event with an empty path.
+/// Moves the event's path to `path`, which has that of the previous event.
 fn append_shortened(
     out: &mut Vec<u8>,
     event: &mut Event,
-    (previous_path, previous): &(String, Event),
+    previous: &Event,
+    path: &mut String,
 ) -> Result<(), RowsError> {
-    let path = std::mem::take(event.path_mut());
-    let (shared, is_same) = (shared_length(previous_path, &path), *event == *previous);
+    let (is_relative, own) = (event.is_relative(), std::mem::take(event.path_mut()));
+    let shared = if is_relative { path.len() } else { shared_length(path, &own) };
+    if is_relative {
+        path.extend(["/", own.as_str()]);
+    } else {
+        *path = own;
+    }
+    let is_same = *event == *previous;
     out.push(if is_same { SAME_EVENT } else { OTHER_EVENT });
     out.extend_from_slice(&u32::try_from(shared).map_err(error)?.to_le_bytes());
     if is_same {
@@ -62,8 +73,8 @@ fn append_shortened(
     } else {
         event.path_mut().push_str(&path[shared..]);
         metafs_format::append(&*event, out).map_err(invalid)?;
+        event.path_mut().clear();
     }
-    *event.path_mut() = path;
     Ok(())
 }
 

@@ -44,10 +44,7 @@ impl Logged {
     }
 
     fn mkdirs(&mut self, path: String) -> u64 {
-        let settings = Settings::default();
-        let mkdirs =
-            Mutation::Mkdirs { path, permission: 0o755, unmasked: None, create_parent: true };
-        self.apply(Op::Client(settings.caller(&settings.superuser), mkdirs))
+        self.apply(mkdirs(path))
     }
 
     fn page(&self, from: u64, limit: usize) -> EventPage {
@@ -55,6 +52,12 @@ impl Logged {
         self.log.rows(0).for_each(|row| reader.read(&row.records).unwrap());
         reader.finish()
     }
+}
+
+fn mkdirs(path: String) -> Op {
+    let settings = Settings::default();
+    let mkdirs = Mutation::Mkdirs { path, permission: 0o755, unmasked: None, create_parent: true };
+    Op::Client(settings.caller(&settings.superuser), mkdirs)
 }
 
 fn txids(page: &EventPage) -> Vec<u64> {
@@ -165,5 +168,25 @@ fn shortened_events_are_read_like_whole_ones() {
         row::append(&mut record, 7, events.to_vec(), shortens).unwrap();
         let (_, items) = row::take_record(&mut &record[..]).unwrap();
         assert_eq!(row::decode_events(items).unwrap(), events);
+    }
+}
+
+#[test]
+fn a_deep_mkdirs_builds_each_name_once_and_has_the_record_of_whole_paths() {
+    for top in ["/ä", "/.metafs-move-1"] {
+        let (logged, path) = (Logged::new(), format!("{top}{}", "/abcdefg".repeat(100)));
+        let mut batch = Batch::new(&logged.rows).unwrap();
+        batch.apply(&Command { time_ms: 1, op: mkdirs(path.clone()) }).unwrap().unwrap();
+        let (built, whole) = (batch.events.clone(), batch.take_events());
+        assert!(built.iter().map(|event| event.path().len()).sum::<usize>() <= path.len());
+        assert_eq!(whole.last().unwrap().path(), path);
+        for shortens in [false, true] {
+            let [actual, expected] = [&built, &whole].map(|events| {
+                let mut record = Vec::new();
+                row::append(&mut record, 7, events.clone(), shortens).unwrap();
+                record
+            });
+            assert_eq!(actual, expected);
+        }
     }
 }
