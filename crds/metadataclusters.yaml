@@ -3058,7 +3058,7 @@ spec:
                     maximum: 1125899906842624
                     minimum: 1
                     type: integer
-                  maxLargeEventBytesPerUser:
+                  maxEventBytesPerUser:
                     description: 'Bytes that one user''s very long paths and ACLs may add to the event log in an hour. Default: a 32nd of events.maxSize, and at least 1 MiB. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
                     format: int64
                     maximum: 1125899906842624

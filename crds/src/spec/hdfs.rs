@@ -136,12 +136,12 @@ pub struct Limits {
     #[schemars(range(min = 1, max = 1125899906842624_i64))]
     pub max_inline_bytes_per_user: Option<u64>,
 
-    /// Bytes that one user's very long paths and ACLs may add to the event log in an hour. Default:
-    /// a 32nd of events.maxSize, and at least 1 MiB. The default only warns after an upgrade from
-    /// 0.3.0, a restore, an import, or the removal of this field.
+    /// Bytes that one user may add to the event log in an hour. By default, only the bytes above
+    /// 2 KiB of each event count, up to a 32nd of events.maxSize and at least 1 MiB. The default only
+    /// warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 1125899906842624_i64))]
-    pub max_large_event_bytes_per_user: Option<u64>,
+    pub max_event_bytes_per_user: Option<u64>,
 
     /// Weights from 1 to 100 by user name, such as {hbase: 10}. On a busy server, users get time in
     /// proportion to their weights. A user that is not listed has the weight 1.
@@ -276,7 +276,7 @@ impl Default for Limits {
             max_snapshots_per_directory: None,
             max_open_files_per_user: None,
             max_inline_bytes_per_user: None,
-            max_large_event_bytes_per_user: None,
+            max_event_bytes_per_user: None,
             user_weights: BTreeMap::new(),
         }
     }

@@ -72,7 +72,7 @@ pub fn settings(format: u32) -> Value {
         settings["maxSnapshotsPerDirectory"] = 500.into();
         settings["maxOpenFilesPerUser"] = 6000.into();
         settings["maxInlineBytesPerUser"] = (70 << 20).into();
-        settings["maxLargeEventBytesPerUser"] = (8 << 20).into();
+        settings["maxEventBytesPerUser"] = (8 << 20).into();
     }
     settings
 }

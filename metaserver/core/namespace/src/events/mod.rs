@@ -120,13 +120,18 @@ impl Event {
         matches!(self, Self::Create { path, .. } if !path.starts_with('/'))
     }
 
-    /// The bytes that its paths and its ACL take in the log, after an event of the same command
-    /// with the path `previous`. Only these parts can be far larger than the request.
-    pub(crate) fn bytes_of_names(&self, previous: &str) -> usize {
+    /// The bytes that its paths, names and values take in the log, after an event of the same
+    /// command with the path `previous`.
+    pub(crate) fn variable_bytes(&self, previous: &str) -> usize {
         let others = match self {
+            Self::Create { owner, group, .. } => owner.len() + group.len(),
+            Self::Owner { owner, group, .. } => owner.iter().chain(group).map(String::len).sum(),
+            Self::XAttr { name, value, .. } => {
+                name.name.len() + value.as_ref().map_or(0, Bytes::len)
+            }
             Self::Rename { destination, .. } => destination.len(),
             Self::Acl { entries, .. } => {
-                entries.iter().filter_map(|entry| entry.name.as_ref()).map(String::len).sum()
+                entries.iter().map(|entry| 6 + entry.name.as_ref().map_or(0, String::len)).sum()
             }
             _ => 0,
         };

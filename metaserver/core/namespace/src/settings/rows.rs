@@ -200,11 +200,11 @@ settings! {
             since INLINE_BYTES_LIMIT = V6, Defaulted,
             at("limits.maxInlineBytesPerUser"), bounds(1..=1 << 50);
 
-        /// The bytes that one user's very long paths and ACLs may add to the event log in an hour.
-        /// Without a value, a 32nd of the log, and at least 1 MiB.
-        22 => max_large_event_bytes_per_user: Option<u64>, "maxLargeEventBytesPerUser",
-            since LARGE_EVENT_LIMIT = V6, Defaulted,
-            at("limits.maxLargeEventBytesPerUser"), bounds(1..=1 << 50);
+        /// The bytes that one user may add to the event log in an hour. Without a value, only the
+        /// bytes above 2 KiB of each event count, up to a 32nd of the log and at least 1 MiB.
+        22 => max_event_bytes_per_user: Option<u64>, "maxEventBytesPerUser",
+            since EVENT_LIMIT = V6, Defaulted,
+            at("limits.maxEventBytesPerUser"), bounds(1..=1 << 50);
 
         /// Whether a deleted snapshot stays until the older ones of its directory are deleted.
         23 => ordered_snapshot_deletion: bool, "orderedSnapshotDeletion",

@@ -46,13 +46,13 @@ impl Holder {
 pub(crate) struct Account {
     pub open_files: u64,
     pub inline_bytes: u64,
-    /// The bytes of large events that counted at the time `events_ms`.
+    /// The bytes of events that counted at the time `events_ms`.
     event_bytes: u64,
     events_ms: i64,
 }
 
 impl Account {
-    /// The bytes of large events that still count. They fall by `limit` in each hour.
+    /// The bytes of events that still count. They fall by `limit` in each hour.
     pub fn event_bytes_at(&self, now_ms: i64, limit: u64) -> u64 {
         let passed = u128::try_from(now_ms.saturating_sub(self.events_ms)).unwrap_or(0);
         let expired = u64::try_from(passed * u128::from(limit) / HOUR_MS).unwrap_or(u64::MAX);

@@ -1,7 +1,7 @@
 //! Refuses the calls that would take a holder above an enforced limit.
 
 use super::accounts::Holder;
-use super::events::waits_for_events;
+use super::events::allowed_multiple;
 use super::{UserLimit, max_snapshots};
 use crate::batch::{Actor, Batch};
 use crate::command::Mutation;
@@ -68,26 +68,31 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         refuse(limit, owner, [used, most], &advice)
     }
 
-    /// Checks that the caller's large events are within their limit.
+    /// Checks that the caller's events are within their limit.
     #[inline]
     pub(crate) fn verify_events(
         &mut self,
         actor: &Actor<'_>,
         mutation: &Mutation,
     ) -> Result<(), Failure> {
-        if actor.settings.events.is_none() || !waits_for_events(mutation) {
+        if actor.settings.events.is_none() {
             return Ok(());
         }
-        let Some(most) = self.limit_for(actor, UserLimit::LargeEvents) else { return Ok(()) };
+        let counts_all = actor.settings.max_event_bytes_per_user.is_some();
+        let Some(multiple) = allowed_multiple(mutation, counts_all) else { return Ok(()) };
+        let Some(most) = self.limit_for(actor, UserLimit::Events) else { return Ok(()) };
         let (user, now_ms) = (actor.caller.user.as_str(), self.now());
         let used = self.account(Holder::User(user.into()))?.event_bytes_at(now_ms, most);
-        if used <= most {
+        if used <= most.saturating_mul(multiple) {
             return Ok(());
         }
-        let advice = "Very long paths or ACLs cause them. The count falls by the limit in each \
-                      hour. Deletions still work. So do calls whose paths are all short, except \
-                      changes of ACLs";
-        refuse(UserLimit::LargeEvents, user, [used, most], advice)
+        let advice = if counts_all {
+            "The count falls by the limit in each hour. Deletions without the trash still work"
+        } else {
+            "Very long paths, ACLs or extended attributes cause them. The count falls by the limit \
+             in each hour. Deletions still work. So do small calls, except changes of ACLs"
+        };
+        refuse(UserLimit::Events, user, [used, most], advice)
     }
 
     /// Checks that a directory may have one more snapshot that no schedule deletes. `is_new`: it

@@ -6,7 +6,7 @@
 //!
 //! - `accounts` counts what each holder has, from the rows that commands write.
 //! - `census` adds the rows that existed before the counting began.
-//! - `events` counts large events, and shortens those of calls that must not fail.
+//! - `events` counts events, and shortens the large ones of calls that must not fail.
 //! - `checks` refuses calls, and `report` finds the holders above a limit.
 
 pub(crate) mod accounts;
@@ -25,18 +25,18 @@ pub enum UserLimit {
     Snapshots = 0,
     OpenFiles = 1,
     InlineBytes = 2,
-    LargeEvents = 3,
+    Events = 3,
 }
 
 impl UserLimit {
-    const ALL: [Self; 4] = [Self::Snapshots, Self::OpenFiles, Self::InlineBytes, Self::LargeEvents];
+    const ALL: [Self; 4] = [Self::Snapshots, Self::OpenFiles, Self::InlineBytes, Self::Events];
 
     pub fn row(self) -> &'static Row {
         match self {
             Self::Snapshots => &ROWS.max_snapshots_per_directory,
             Self::OpenFiles => &ROWS.max_open_files_per_user,
             Self::InlineBytes => &ROWS.max_inline_bytes_per_user,
-            Self::LargeEvents => &ROWS.max_large_event_bytes_per_user,
+            Self::Events => &ROWS.max_event_bytes_per_user,
         }
     }
 
@@ -46,7 +46,7 @@ impl UserLimit {
             Self::Snapshots => "snapshots",
             Self::OpenFiles => "open files",
             Self::InlineBytes => "bytes of inline files",
-            Self::LargeEvents => "bytes of large events",
+            Self::Events => "bytes of events",
         }
     }
 
@@ -55,7 +55,7 @@ impl UserLimit {
             Self::Snapshots => settings.max_snapshots_per_directory,
             Self::OpenFiles => settings.max_open_files_per_user,
             Self::InlineBytes => settings.max_inline_bytes_per_user,
-            Self::LargeEvents => settings.max_large_event_bytes_per_user,
+            Self::Events => settings.max_event_bytes_per_user,
         }
     }
 
@@ -65,7 +65,7 @@ impl UserLimit {
             Self::Snapshots => 4096,
             Self::OpenFiles => 1_000_000,
             Self::InlineBytes => 4 << 30,
-            Self::LargeEvents => settings.events.map_or(0, |log| log.max_bytes / 32).max(1 << 20),
+            Self::Events => settings.events.map_or(0, |log| log.max_bytes / 32).max(1 << 20),
         })
     }
 

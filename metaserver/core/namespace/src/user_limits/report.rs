@@ -54,7 +54,7 @@ fn name_of<R: Rows + ?Sized>(rows: &R, holder: &Holder) -> Result<String, RowsEr
 /// # Errors
 /// If rows cannot be read.
 pub fn excesses<R: Rows + ?Sized>(rows: &R, now_ms: i64) -> Result<Vec<Excess>, RowsError> {
-    use UserLimit::{InlineBytes, LargeEvents, OpenFiles, Snapshots};
+    use UserLimit::{Events, InlineBytes, OpenFiles, Snapshots};
     let (view, state) = (View::new(rows)?, rows.state()?);
     let Some(settings) = rows.settings()?.into_owned() else { return Ok(Vec::new()) };
     let mut largest = UserLimit::ALL.map(|_| Vec::new());
@@ -73,8 +73,8 @@ pub fn excesses<R: Rows + ?Sized>(rows: &R, now_ms: i64) -> Result<Vec<Excess>, 
         note(OpenFiles, &holder, account.open_files, OpenFiles.value(&settings));
         note(InlineBytes, &holder, account.inline_bytes, InlineBytes.value(&settings));
         if settings.events.is_some() {
-            let allowed = LargeEvents.value(&settings);
-            note(LargeEvents, &holder, account.event_bytes_at(now_ms, allowed), allowed);
+            let allowed = Events.value(&settings);
+            note(Events, &holder, account.event_bytes_at(now_ms, allowed), allowed);
         }
         Ok(true)
     })?;

@@ -165,7 +165,7 @@ fn flood(fs: &mut Fs) -> bool {
     fs.must(chown(&path, "bob"));
     let by_id = format!("/.reserved/.inodes/{}", fs.status(&path).unwrap().inode);
     let error = (0..60).find_map(|mode| fs.as_user("bob", chmod(&by_id, 0o700 + mode)).err());
-    error.inspect(|it| assert!(it.message.contains("maxLargeEventBytesPerUser"), "{it}")).is_some()
+    error.inspect(|it| assert!(it.message.contains("maxEventBytesPerUser"), "{it}")).is_some()
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn large_events_stop_only_their_user_for_a_while_and_no_deletion() {
     fs.now -= 10_000;
     bob_may(fs, [close, delete("/bob/f", false)]);
     fs.as_user("ann", mkdirs("/ann/d")).unwrap();
-    bob_fails_with(fs, mkdirs(&long_path("/d")), "bytes of large events");
+    bob_fails_with(fs, mkdirs(&long_path("/d")), "bytes of events");
     fs.now += 600_000;
     bob_may(fs, [mkdirs(&long_path("/d"))]);
 }
@@ -195,7 +195,7 @@ fn above_the_limit_of_events_short_paths_and_the_trash_work() {
     let moved = format!("{trash}/f");
     bob_may(fs, [put("/bob/f", ""), mkdirs(&trash), rename(&file, &moved, RenameMode::ToTrash)]);
     for dst in [file, format!("{trash}/g")] {
-        bob_fails_with(fs, rename(&moved, &dst, RenameMode::ToTrash), "bytes of large events");
+        bob_fails_with(fs, rename(&moved, &dst, RenameMode::ToTrash), "bytes of events");
     }
 }
 
@@ -236,8 +236,43 @@ fn the_trash_is_no_way_around_the_limit_of_events() {
 }
 
 #[test]
+fn large_values_of_extended_attributes_count_as_large_events() {
+    let fs = &mut with_homes(Format::V6, with_events());
+    let error = (0..100).find_map(|number| {
+        let path = format!("/bob/{number}");
+        bob_may(fs, [mkdirs(&path)]);
+        fs.as_user("bob", set_xattr(&path, "user.a", 16_000)).err()
+    });
+    assert!(error.unwrap().message.contains("maxEventBytesPerUser"));
+    bob_may(fs, [set_xattr("/bob", "user.a", 1000)]);
+}
+
+#[test]
+fn a_stated_limit_of_events_stops_usual_calls_but_no_deletion_and_no_other_user() {
+    let settings = Settings { max_event_bytes_per_user: Some(1000), ..with_events() };
+    let (fs, trash) = (&mut with_homes(Format::V6, settings), "/user/bob/.Trash/Current");
+    fs.must(mkdirs("/user/bob"));
+    fs.must(chown("/user/bob", "bob"));
+    bob_may(fs, [create("/bob/f")]);
+    let fill = |fs: &mut Fs, parent: &str| {
+        let error = (0..20).find_map(|n| fs.as_user("bob", mkdirs(&format!("{parent}/{n}"))).err());
+        assert!(error.unwrap().message.contains("maxEventBytesPerUser"));
+    };
+    fill(fs, "/bob");
+    assert_eq!(above(fs), [("user bob".into(), true)]);
+    fs.as_user("ann", mkdirs("/ann/d")).unwrap();
+    bob_may(fs, [mkdirs(trash)]);
+    fill(fs, trash);
+    let moved = rename("/bob/0", &format!("{trash}/moved"), RenameMode::ToTrash);
+    let close = complete(fs, "/bob/f", "");
+    bob_may(fs, [close, moved, delete("/bob/f", false)]);
+    fs.now += 2 * 3_600_000;
+    bob_may(fs, [mkdirs("/bob/later")]);
+}
+
+#[test]
 fn a_default_only_warns_after_a_raise_an_import_a_restore_or_the_removal_of_its_setting() {
-    let stated = Settings { max_large_event_bytes_per_user: Some(1 << 20), ..with_events() };
+    let stated = Settings { max_event_bytes_per_user: Some(1 << 20), ..with_events() };
     let source = with_homes(Format::V6, with_events());
     let mut raised = with_homes(Format::V5, with_events());
     raised.apply(Op::RaiseFormat(Format::V6)).unwrap();
@@ -252,7 +287,7 @@ fn a_default_only_warns_after_a_raise_an_import_a_restore_or_the_removal_of_its_
         assert!(!flood(fs));
         assert_eq!(above(fs), [("user bob".into(), false)]);
         set(fs, stated.clone());
-        bob_fails_with(fs, mkdirs(&long_path("/d")), "bytes of large events");
+        bob_fails_with(fs, mkdirs(&long_path("/d")), "bytes of events");
     }
 }
 
