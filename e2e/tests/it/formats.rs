@@ -1,16 +1,23 @@
 //! The format version of a cluster. `e2e/soak upgrade` tests it with the programs of a release.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context as _, ensure};
-use metafs_admin_api::{ErrorCode, Format, FormatRange, LearnerRequest, Problem};
+use metafs_admin_api::{
+    CHALLENGE_HEADER, ErrorCode, Format, FormatRange, LearnerRequest, Problem, sign_request,
+};
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster, with_unformed_cluster};
+use metafs_e2e::http::Connection;
 use metafs_e2e::replication::{purge_logs, wait_for_snapshot};
+use metafs_e2e::server::{Server, ports};
 use metafs_e2e::tablestore::{
     KEY_ID, KEY_SECRET, TablestoreEmulator, form_with_backup, restore_of,
 };
 use metafs_e2e::wait::eventually;
 use metafs_e2e::{formats, volume};
-use metafs_namespace::Settings;
+use metafs_namespace::export::{Importer, Writer};
 use metafs_namespace::settings::TablestoreMode;
+use metafs_namespace::{Settings, keys};
 
 fn at_format_3(servers: usize) -> Options {
     Options { servers, format: Some(Format::V3), ..Options::stable_leader() }
@@ -69,6 +76,90 @@ async fn the_note_of_authentication_needs_format_6_and_is_hidden_from_released_c
         cluster.server(0).admin().put_settings(&shown).await?;
         ensure!(cluster.server(0).admin().settings_with_notes().await? == noted);
         Ok(())
+    })
+    .await;
+}
+
+/// Sends a request without `knows`. Returns the answer, with its signatures.
+async fn call_as_0_3_0(
+    server: &Server,
+    method: &str,
+    target: &str,
+    body: &str,
+) -> anyhow::Result<String> {
+    let key = std::fs::read_to_string(server.dir().join("key"))?;
+    let mut connection = Connection::open(server.address(ports::ADMIN), TIMEOUT).await?;
+    let unsigned = connection.call(b"GET /v1/status HTTP/1.1\r\nHost: h\r\n\r\n").await?;
+    let challenge = unsigned.header(CHALLENGE_HEADER.as_str()).context("no challenge")?;
+    let (authorization, body) =
+        sign_request(&(&key).into(), method, target, challenge, body.as_bytes());
+    let head = format!(
+        "{method} {target} HTTP/1.1\r\nHost: h\r\nAuthorization: {authorization}\r\n\
+         x-metafs-admin-version: 1\r\nContent-Length: {}\r\n\r\n",
+        body.len()
+    );
+    let response = connection.call(&[head.as_bytes(), &body].concat()).await?;
+    ensure!(response.status == 200, "{response:?}");
+    Ok(String::from_utf8_lossy(&response.body).into_owned())
+}
+
+#[tokio::test]
+async fn a_released_client_neither_sees_nor_removes_a_newer_setting() {
+    let mut options = one_server();
+    options.settings.max_open_files_per_user = Some(7);
+    with_cluster(options, TIMEOUT * 2, async |cluster| {
+        let (server, admin) = (cluster.server(0), cluster.server(0).admin());
+        for target in ["/v1/settings", "/v1/settings?inherited"] {
+            let shown = call_as_0_3_0(server, "GET", target, "").await?;
+            ensure!(shown.contains("superuser") && !shown.contains("maxOpenFiles"), "{shown}");
+        }
+        let changed = Settings { max_directory_items: 99, ..admin.settings().await? };
+        ensure!(changed.max_open_files_per_user == Some(7));
+        let without = Settings { max_open_files_per_user: None, ..changed.clone() };
+        call_as_0_3_0(server, "PUT", "/v1/settings", &serde_json::to_string(&without)?).await?;
+        ensure!(admin.settings().await? == changed);
+        admin.put_settings(&without).await?;
+        ensure!(admin.settings().await? == without);
+        Ok(())
+    })
+    .await;
+}
+
+/// Adds contents to an export, so that its import takes several commands.
+fn padded(export: &[u8]) -> anyhow::Result<Vec<u8>> {
+    let mut importer = Importer::new(Format::V5, usize::MAX);
+    importer.push(export)?;
+    let mut writer = Writer::new(Format::V5, importer.header().context("no header")?)?;
+    let rows = importer.finish()?.rows.into_iter();
+    let mut rows = BTreeMap::from_iter(rows.map(|(key, value)| (key.to_vec(), value)));
+    rows.extend((1..=10).map(|id| (keys::content(id), keys::encode_raw(&[0; 60_000]))));
+    rows.iter().try_for_each(|(key, value)| writer.push(key, value))?;
+    Ok(writer.finish()?)
+}
+
+#[tokio::test]
+async fn the_raise_to_format_6_is_refused_until_the_import_of_an_image_is_complete() {
+    let options = || Options { format: Some(Format::V5), ..one_server() };
+    with_cluster(options(), TIMEOUT * 3, async |source| {
+        let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/samples/hdfs/tokens");
+        let file = source.dir().context("no directory")?.join("export").display().to_string();
+        source.metactl_ok(["move-in", "import", sample]).await?;
+        source.metactl_ok(["export", &file]).await?;
+        let whole = padded(&std::fs::read(&file)?)?;
+
+        let cluster = &Cluster::formed(options()).await?;
+        std::fs::write(&file, &whole[..whole.len() - 1])?;
+        let error = metactl_error(cluster, &["import", &file]).await?;
+        ensure!(error.contains("truncated"), "{error}");
+        let has_begun =
+            async || Ok(cluster.server(0).admin().move_in().await?.importing.then_some(()));
+        eventually("the first rows", TIMEOUT, has_begun).await?;
+        let error = metactl_error(cluster, &["format", "raise"]).await?;
+        ensure!(error.contains("the import of an HDFS image is incomplete"), "{error}");
+
+        std::fs::write(&file, whole)?;
+        cluster.metactl_ok(["import", &file]).await?;
+        formats::raise(cluster).await
     })
     .await;
 }

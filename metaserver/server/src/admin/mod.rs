@@ -19,6 +19,7 @@ mod members;
 mod move_in;
 mod move_out;
 mod network;
+mod query;
 mod relay;
 mod roles;
 mod settings;

@@ -12,6 +12,7 @@ use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Format, Op, Settings};
 use tokio::time::{Instant, timeout_at};
 
+use super::query::Query;
 use super::{AdminError, AdminState, backup_move, parse};
 use crate::backup::{backup_status, check_target_time, prepare_opening};
 
@@ -23,18 +24,19 @@ const RESTORE_WAIT: Duration = Duration::from_secs(3);
 /// With `?inherited`, a restored cluster that is read-only lists the unstated ones in `inherit`.
 /// `?unstated` also lists the names of format 6, which `metactl` of 0.3.0 rejects.
 /// With `?notes`, `authenticates` is true if these settings or the restored ones note it.
-/// Only those two show the interval for open files.
+/// Only those two show the interval for open files. No caller gets a setting that it does not know.
 pub async fn get(
     State(admin): State<AdminState>,
     RawQuery(query): RawQuery,
 ) -> Result<Json<Settings>, AdminError> {
+    let query = Query(query);
     let settings = admin
         .node()?
         .settings()
         .ok_or_else(|| AdminError::new(ErrorCode::Unavailable, "the cluster is not formed yet"))?;
     // Released versions of metactl reject a setting that they do not know.
     let mut authenticates = None;
-    if query.as_deref() == Some("notes") {
+    if query.has("notes") {
         let read = admin.node()?.view(|view| read_restored_settings(view.rows()));
         let Ok(Ok(restored)) = read else {
             return Err(AdminError::new(ErrorCode::Unavailable, "the store cannot be read"));
@@ -42,7 +44,7 @@ pub async fn get(
         authenticates = settings.authenticates.max(restored.and_then(|own| own.authenticates));
     }
     let mut settings = Settings { authenticates, ..Settings::clone(&settings) };
-    if matches!(query.as_deref(), Some("inherited" | "unstated")) {
+    if query.has("inherited") || query.has("unstated") {
         let read = admin
             .node()?
             .view(|view| (view.tablestore_mode(), read_restored_settings(view.rows())));
@@ -50,10 +52,11 @@ pub async fn get(
             settings.inherit = restored.inherit;
         }
     }
-    if query.as_deref() != Some("unstated") {
-        settings.limit_inherit_to(Format::V5);
-    }
-    if !matches!(query.as_deref(), Some("notes" | "unstated"))
+    let known = query.known_format();
+    settings.copy_rows(&Settings::default(), |row| row.format > known);
+    settings.limit_inherit_to(if query.has("unstated") { known } else { Format::V5 });
+    if !query.has("notes")
+        && !query.has("unstated")
         && let Some(blocks) = settings.blocks_mut()
     {
         blocks.open_files_interval_seconds = None;
@@ -89,6 +92,8 @@ fn check_leaving(
 }
 
 /// `PUT /v1/settings`. With `?move`, another location of the backup is checked, and starts a move.
+///
+/// An omitted setting that the caller does not know keeps its value.
 pub async fn put(
     State(admin): State<AdminState>,
     RawQuery(query): RawQuery,
@@ -96,7 +101,11 @@ pub async fn put(
 ) -> Result<Json<Done>, AdminError> {
     let mut stated: Settings = parse(&body)?;
     check(&stated)?;
-    let node = admin.node()?;
+    let (node, query) = (admin.node()?, Query(query));
+    if let Some(present) = node.settings() {
+        let (known, fields) = (query.known_format(), parse::<serde_json::Value>(&body)?);
+        stated.copy_rows(&present, |row| row.format > known && fields.get(row.name).is_none());
+    }
     let has_restore = matches!(node.view(|view| view.restore_state()), Ok(Ok(Some(_))));
     if has_restore {
         // A new leader must know how the restore has ended.
@@ -106,8 +115,7 @@ pub async fn put(
         return Err(AdminError::new(ErrorCode::Unavailable, "the store cannot be read"));
     };
     let conflict = |message| AdminError::new(ErrorCode::Conflict, message);
-    let moves = query.as_deref() == Some("move")
-        && backup_move::prepare(&admin, &settings, &mut stated).await?;
+    let moves = query.has("move") && backup_move::prepare(&admin, &settings, &mut stated).await?;
     if !moves
         && let Some(location) = node.settings().and_then(|present| present.store_left_by(&settings))
     {

@@ -1,7 +1,7 @@
 //! Reports the status of this server.
 
 use axum::Json;
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use metafs_admin_api::{
     FormatRange, Health, Leader, Member, MemberProgress, NamespaceStats, NodeId, Phase, Role,
     Status,
@@ -10,13 +10,22 @@ use metafs_consensus::{self as consensus, Peer, StateMachine as _};
 use metafs_namespace::View;
 use metafs_namespace::reply::Totals;
 use metafs_namespace::settings::DeclaredRole;
+use metafs_types::verdict::for_caller;
 
+use super::query::Query;
 use super::{AdminError, AdminState};
 use crate::damage::halted::Halted;
 use crate::state::ServerState;
 
 /// `GET /v1/status`.
-pub async fn get(State(admin): State<AdminState>) -> Result<Json<Status>, AdminError> {
+pub async fn get(
+    State(admin): State<AdminState>,
+    RawQuery(query): RawQuery,
+) -> Result<Json<Status>, AdminError> {
+    Ok(Json(for_caller(own(&admin).await?, Query(query).known_format())))
+}
+
+pub(super) async fn own(admin: &AdminState) -> Result<Status, AdminError> {
     if admin.server.halted().get().is_none() {
         admin.node()?;
     }
@@ -25,7 +34,7 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<Status>, AdminE
         tokio::task::spawn_blocking(move || server_status(&server)).await.map_err(|error| {
             AdminError::new(metafs_admin_api::ErrorCode::Internal, error.to_string())
         })?;
-    status.map(Json).ok_or_else(|| {
+    status.ok_or_else(|| {
         AdminError::new(metafs_admin_api::ErrorCode::Unavailable, "the server is starting")
     })
 }

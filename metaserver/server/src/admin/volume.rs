@@ -76,7 +76,7 @@ pub async fn continue_from(
         })
         .await?;
         // A quorum may have returned meanwhile.
-        let Json(now) = status::get(State(admin.clone())).await?;
+        let now = status::own(&admin).await?;
         if now.applied_index > own.last_log_index {
             return Err(conflict("the cluster has committed more entries, so it has a quorum"));
         }
@@ -114,7 +114,7 @@ async fn verify_survivor(admin: &AdminState) -> Result<(), AdminError> {
 /// `POST /v1/halt`.
 pub async fn halt(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
     let HaltRequest { successor } = parse(&body)?;
-    let Json(own) = status::get(State(admin.clone())).await?;
+    let own = status::own(&admin).await?;
     let clusters = Continuation::of(&successor).zip(own.cluster_id);
     if !clusters.is_some_and(|(new, own)| new.follows(&own)) {
         return Err(conflict("the successor does not continue the cluster of this server"));
@@ -169,7 +169,7 @@ async fn begin(
     let alone = admin.replacing.try_lock().ok().filter(|_| !admin.server.restart().is_cancelled());
     let busy = || unavailable("another change is in progress; retry");
     let alone = alone.ok_or_else(busy)?;
-    let Json(own) = status::get(State(admin.clone())).await?;
+    let own = status::own(admin).await?;
     if own.node_id != named {
         return Err(conflict(format!("this server is node {}, not {named}", own.node_id)));
     }

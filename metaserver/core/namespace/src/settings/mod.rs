@@ -216,6 +216,11 @@ impl Settings {
         reset
     }
 
+    /// Takes the chosen settings from `other`.
+    pub fn copy_rows(&mut self, other: &Self, is_chosen: impl Fn(&Row) -> bool) {
+        ROWS.iter().filter(|row| is_chosen(row)).for_each(|row| (row.copy)(self, other));
+    }
+
     /// Whether a read at `now_ms` replaces the access time `atime`.
     pub fn is_access_time_due(&self, atime: i64, now_ms: i64) -> bool {
         let precision = self.access_time_precision_ms.filter(|ms| *ms > 0);

@@ -7,6 +7,7 @@ mod backup;
 mod block_backup;
 mod move_in;
 mod move_out;
+mod older_callers;
 mod reason;
 mod schedules;
 mod servers;
@@ -17,6 +18,7 @@ mod user_limits;
 
 use serde::Serialize;
 
+pub use self::older_callers::for_caller;
 pub use self::reason::{Level, Reason};
 use crate::{MoveOutPhase, Phase, Role, Status, StorageTotals};
 

@@ -353,3 +353,16 @@ fn a_store_that_only_refuses_writes_makes_no_block_unreadable() {
     assert_eq!(with("Throttled", "cannot read s3://b"), both);
     assert_eq!(with("Unreachable", "cannot write to s3://b"), both);
 }
+
+#[test]
+fn an_older_caller_gets_a_newer_problem_in_a_list_that_it_knows_and_without_the_user() {
+    let exceeded = json!({
+        "setting": "maxOpenFilesPerUser", "holder": "user bob", "unit": "open files",
+        "used": 2, "allowed": 1, "isEnforced": false,
+    });
+    let status = server(0, &json!({"vitals": {"exceededLimits": [exceeded]}}));
+    assert_eq!(for_caller(status.clone(), crate::Format::V6), status);
+    let shown = for_caller(status, crate::Format::V5).vitals.unwrap().security_problems;
+    let [only] = &shown[..] else { panic!("{shown:?}") };
+    assert!(only.message.starts_with("UserLimitExceeded") && !only.message.contains("bob"));
+}

@@ -5,6 +5,7 @@ use std::time::Duration;
 use metafs_namespace::Settings;
 use reqwest::Method;
 
+use super::knowing;
 use crate::backup_move::TargetCheck;
 use crate::block_catalog::{CatalogReply, CatalogRequest};
 use crate::block_jobs::{WorkReply, WorkRequest};
@@ -23,7 +24,7 @@ impl Client {
     /// Also if a server or a worker cannot use that location. Nothing has changed then.
     pub async fn put_settings_with_move(&self, settings: &Settings) -> Result<Done, ClientError> {
         let patient = Self { timeout: self.timeout.max(MOVE_TIMEOUT), ..self.clone() };
-        patient.call(Method::PUT, "/v1/settings?move", Some(settings)).await
+        patient.call(Method::PUT, &knowing("/v1/settings?move"), Some(settings)).await
     }
 
     /// Asks a server or a worker whether it can use the target of a move.

@@ -8,3 +8,10 @@ mod move_out;
 mod namespace;
 mod server;
 mod settings;
+
+/// Tells the server which settings and problems this program knows. Unlike a header, the query is
+/// signed.
+fn knowing(target: &str) -> String {
+    let separator = if target.contains('?') { '&' } else { '?' };
+    format!("{target}{separator}knows={}", crate::Format::NEWEST)
+}

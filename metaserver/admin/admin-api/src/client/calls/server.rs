@@ -2,6 +2,7 @@
 
 use reqwest::{Method, header};
 
+use super::knowing;
 use crate::client::{Client, ClientError};
 use crate::credentials::Credentials;
 use crate::{Authentication, CompactRequest, Done, LogLevel, SetAsideRequest, Status, Top};
@@ -12,7 +13,7 @@ impl Client {
     /// # Errors
     /// All calls return a [`ClientError`].
     pub async fn status(&self) -> Result<Status, ClientError> {
-        self.get_truncated("/v1/status").await
+        self.get_truncated(&knowing("/v1/status")).await
     }
 
     /// Gets the fingerprints of the keys and certificates that the server has loaded.
