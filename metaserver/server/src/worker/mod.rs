@@ -58,7 +58,8 @@ pub fn run(options: WorkerOptions) -> anyhow::Result<ExitCode> {
     outcome.map(|()| ExitCode::SUCCESS)
 }
 
-async fn serve(config: WorkerConfig, mut registry: Registry) -> anyhow::Result<()> {
+/// Like [`run`], in a process that has its log and its runtime.
+pub async fn serve(config: WorkerConfig, mut registry: Registry) -> anyhow::Result<()> {
     let (signal, mut tasks) = (stop_signal()?, Tasks::default());
     let key = KeyFile::new(&config.key_file);
     key.read()?;

@@ -1,11 +1,15 @@
 //! Finds all methods and routes. A router cannot list its routes, so this reads their source.
 
+use std::path::Path;
+
 use crate::allocator::Counter;
 use crate::server::Server;
 use crate::tree::{PLAIN, Tree};
 use crate::{http, member, rpc};
 
 pub const ADMIN: &str = include_str!("../../../../server/src/admin/mod.rs");
+pub const WORKER: &str = include_str!("../../../../server/src/worker/api.rs");
+const FRONT_PAGE: &str = include_str!("../../../../serve/webhdfs/src/page.rs");
 const HEALTH: &str = include_str!("../../../../server/src/telemetry/health.rs");
 const MONITORING: &str = include_str!("../../../../serve/monitoring/src/lib.rs");
 const WEB_PORT: &str = include_str!("../../../../serve/webhdfs/src/auth/routes.rs");
@@ -17,6 +21,11 @@ pub fn strings_after<'a>(source: &'a str, marker: &str) -> Vec<&'a str> {
         Vec::from_iter(source.split(marker).skip(1).filter_map(|rest| rest.split('"').nth(1)));
     assert!(!found.is_empty(), "the source has no {marker}");
     found
+}
+
+/// Such a route needs no entry, because it must refuse an ordinary user.
+pub fn is_admin(path: &str) -> bool {
+    path.starts_with("/v1/")
 }
 
 /// The routes of match arms such as `("GET" | "POST", "name") =>`.
@@ -48,12 +57,38 @@ async fn every_method_and_route_has_a_call() {
     );
     all.extend(metafs_webhdfs::operations().map(|(_, op)| op.to_owned()));
     all.extend([WEB_UI, WEB_PORT].into_iter().flat_map(page_routes));
-    for (source, marker) in [(HEALTH, ".route("), (MONITORING, ".route("), (WEB_PORT, ": &str =")] {
+    for (source, marker) in [
+        (FRONT_PAGE, ".route("),
+        (HEALTH, ".route("),
+        (MONITORING, ".route("),
+        (WEB_PORT, ": &str ="),
+    ] {
         let paths = strings_after(source, marker).into_iter();
         all.extend(paths.filter(|path| *path != "/webhdfs/v1").map(str::to_owned));
     }
     all.retain(|name| {
         !called.iter().any(|call| call == name || call.split(' ').nth(1) == Some(name.as_str()))
     });
+    let of_workers = strings_after(WORKER, ".route(").into_iter();
+    let uncalled =
+        of_workers.filter(|path| !is_admin(path) && !member::WORKER_HEALTH.contains(path));
+    all.extend(uncalled.map(|path| format!("{path} of a worker")));
     assert!(all.is_empty(), "add these to rpc.rs, http.rs or member.rs: {all:?}");
+}
+
+#[test]
+fn the_source_of_every_router_is_searched_for_routes() {
+    let searched = [ADMIN, WORKER, FRONT_PAGE, HEALTH, MONITORING, WEB_UI];
+    let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let (mut pending, mut routers) = (vec![top.join("server"), top.join("serve")], Vec::new());
+    while let Some(path) = pending.pop() {
+        if path.is_dir() && !path.ends_with("tests") {
+            pending.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+        } else if path.extension().is_some_and(|extension| extension == "rs")
+            && std::fs::read_to_string(&path).unwrap().contains("Router::new()")
+        {
+            routers.push(path);
+        }
+    }
+    assert_eq!(routers.len(), searched.len(), "search each of these: {routers:#?}");
 }

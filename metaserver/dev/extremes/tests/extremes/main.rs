@@ -3,7 +3,7 @@
 //!
 //! - `tree`: the shapes. `rpc` and `http`: the calls. `cost`: the rule.
 //! - `server`: the frontends of a secure cluster, on rows in memory.
-//! - `member`: a whole server, for the routes about the server itself.
+//! - `member`: a whole server and a worker, for the routes about these processes.
 //! - `coverage`: finds the methods and routes without a call.
 //!
 //! `--nocapture` prints all costs.

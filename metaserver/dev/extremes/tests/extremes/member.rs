@@ -1,24 +1,27 @@
-//! The admin API, the health port and the pages about a member, at a whole server in this process.
+//! The admin API, the health port and the pages about a member, at a whole server and a separate
+//! worker in this process.
 //!
 //! Only allocations are counted here. Those of its background work are among them, so the cheapest
 //! of several calls counts.
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
-use metafs_config::Config;
+use metafs_config::{Config, WorkerConfig, WorkerOverrides};
 use metafs_server::dev::{self, DevOptions};
 use rustix::process::{Signal, getpid, kill_process};
 
 use crate::allocator::{Counter, OTHERS};
 use crate::client::HttpClient;
 use crate::cost::Cost;
-use crate::coverage::{ADMIN, strings_after};
+use crate::coverage::{ADMIN, WORKER, is_admin, strings_after};
 use crate::server::USER;
 
 pub const HEALTH: &[&str] = &["/healthz", "/readyz", "/metrics", "/security"];
+pub const WORKER_HEALTH: &[&str] = &["/healthz", "/readyz", "/metrics"];
 pub const WEB: &[&str] = &[
     "/jmx",
     "/conf",
@@ -38,7 +41,22 @@ struct Arguments {
 
 struct Member {
     config: Config,
+    worker: WorkerConfig,
     client: HttpClient,
+}
+
+/// The worker has the server's ports, which are known to be free, at another loopback address.
+fn worker_of(server: &Config) -> WorkerConfig {
+    let options = WorkerOverrides {
+        servers: vec![server.admin.to_string()],
+        key_file: Some(server.key_file.clone()),
+        host: Some([127, 62, 0, 1].into()),
+        port: Some(0),
+        admin_port: Some(server.admin.port()),
+        health_port: Some(server.health.port()),
+        ..WorkerOverrides::default()
+    };
+    WorkerConfig::load(None, options).unwrap()
 }
 
 impl Member {
@@ -52,11 +70,24 @@ impl Member {
                     .await
                     .is_ok()
             {
-                return Self { config, client };
+                return Self { worker: worker_of(&config), config, client };
             }
             assert!(started.elapsed() < Duration::from_secs(90), "the server has not started");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
+    }
+
+    async fn start_worker(&self) -> JoinHandle<()> {
+        let (config, started) = (self.worker.clone(), Instant::now());
+        let thread = std::thread::spawn(|| {
+            let runtime = tokio::runtime::Runtime::new().unwrap();
+            runtime.block_on(metafs_server::worker::serve(config, Default::default())).unwrap();
+        });
+        while let Err(error) = self.client.call(self.worker.health, "GET", "/healthz").await {
+            assert!(started.elapsed() < Duration::from_secs(90), "no worker has started: {error}");
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        thread
     }
 
     async fn change(&self, user: &str, request: &str) {
@@ -76,10 +107,15 @@ impl Member {
     fn routes(&self) -> Vec<(SocketAddr, &'static str, &'static str)> {
         let mut routes = Vec::from_iter(WEB.iter().map(|path| (self.config.web, "GET", *path)));
         routes.extend(HEALTH.iter().map(|path| (self.config.health, "GET", *path)));
-        for path in strings_after(ADMIN, ".route(") {
-            routes.extend(
-                ["GET", "PUT", "POST", "DELETE"].map(|method| (self.config.admin, method, path)),
-            );
+        routes.extend(WORKER_HEALTH.iter().map(|path| (self.worker.health, "GET", *path)));
+        let mut of_worker = strings_after(WORKER, ".route(");
+        of_worker.retain(|path| is_admin(path));
+        let of_server = strings_after(ADMIN, ".route(");
+        for (address, paths) in [(self.config.admin, of_server), (self.worker.admin, of_worker)] {
+            for path in paths {
+                routes
+                    .extend(["GET", "PUT", "POST", "DELETE"].map(|method| (address, method, path)));
+            }
         }
         routes
     }
@@ -87,9 +123,14 @@ impl Member {
     async fn measure(&self, (address, method, path): (SocketAddr, &str, &str)) -> Cost {
         let before = OTHERS.bytes();
         let answer = self.client.call(address, method, path).await;
+        let needs_key = [self.config.admin, self.worker.admin].contains(&address);
         let is_expected = match &answer {
-            Ok(_) => address != self.config.admin,
-            Err(error) => address == self.config.admin && error.starts_with("401"),
+            Ok(_) => !needs_key,
+            Err(error) if needs_key => error.starts_with("401"),
+            // Without a block backup, the leader does not use the worker.
+            Err(error) => {
+                (address, path) == (self.worker.health, "/readyz") && error.starts_with("503")
+            }
         };
         assert!(is_expected, "{method} {path}: {answer:?}");
         Cost { rows: 0, bytes: OTHERS.bytes() - before, answer: answer.unwrap_or(0) as u64 }
@@ -108,6 +149,7 @@ async fn the_routes_about_a_member_have_linear_costs_or_refuse_an_ordinary_user(
     let member = Member::wait_for(directory.path()).await;
     // The server has sent panics to its log.
     drop(std::panic::take_hook());
+    let worker = member.start_worker().await;
 
     member.change("hdfs", "/r?op=ALLOWSNAPSHOT").await;
     member.grow(0).await;
@@ -131,7 +173,8 @@ async fn the_routes_about_a_member_have_linear_costs_or_refuse_an_ordinary_user(
         }
     }
 
-    // The server handles this signal.
+    // The server and the worker handle this signal.
     kill_process(getpid(), Signal::TERM).unwrap();
+    worker.join().unwrap();
     server.join().unwrap().unwrap();
 }
