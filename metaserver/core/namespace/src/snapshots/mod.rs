@@ -25,6 +25,7 @@ mod view;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::diff::DiffStart;
 pub use self::fields::SnapshotFields;
 pub use self::report::{Change, ChangeKind, DiffPage, report};
 pub use self::sharing::{Sharing, is_holder};

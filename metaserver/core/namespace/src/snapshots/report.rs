@@ -1,6 +1,6 @@
 //! The differences between two versions of a tree, and their order in HDFS's report.
 
-use super::FileRef;
+use super::{DiffStart, FileRef};
 
 /// One entry of a diff. Paths are relative to the directory that was compared.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,24 +59,25 @@ pub struct DiffPage {
     pub is_from_earlier: bool,
     /// From the earlier version to the later one.
     pub changes: Vec<Change>,
-    /// The cursor of the next page, if there is one.
-    pub next: Option<String>,
-    /// The cursor for a client, since `next` may contain a hidden name. `None` before the end of
-    /// the diff: only such names were passed.
-    pub next_page: Option<String>,
+    /// The start of the next step, if there is one.
+    pub next: Option<DiffStart>,
 }
 
 impl DiffPage {
     /// Whether a client can get this page: it is the last one, or has a cursor for clients.
     pub fn may_end(&self) -> bool {
-        self.next.is_none() || self.next_page.is_some()
+        self.next.is_none() || self.next_page().is_some()
+    }
+
+    /// The cursor with which a client continues.
+    pub fn next_page(&self) -> Option<&str> {
+        self.next.as_ref()?.cursor()
     }
 
     /// Adds the step that has started at `next`.
     pub fn append(&mut self, step: Self) {
         self.changes.extend(step.changes);
         self.next = step.next;
-        self.next_page = step.next_page.or(self.next_page.take()).filter(|_| self.next.is_some());
     }
 }
 

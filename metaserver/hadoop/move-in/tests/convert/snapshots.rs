@@ -139,8 +139,10 @@ fn a_diff_has_the_changes_between_imported_snapshots() {
     let create = SnapshotOp::Create { path: "/s".into(), name: "new".into(), schedule: None };
     cluster.mutate(Mutation::Snapshot(create)).unwrap();
     let diff = |from, to| {
-        let page =
-            cluster.view().snapshot_diff(&cluster.caller, "/s", from, to, "", 10_000).unwrap();
+        let page = cluster
+            .view()
+            .snapshot_diff(&cluster.caller, "/s", from, to, &"".into(), 10_000)
+            .unwrap();
         let report = metafs_namespace::snapshots::report(page.changes, page.is_from_earlier);
         let mut lines =
             Vec::from_iter(report.iter().map(|it| format!("{} {}", it.kind.label(), it.path)));

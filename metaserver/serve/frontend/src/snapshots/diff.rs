@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use metafs_load::disk;
-use metafs_namespace::snapshots::{self, Change, ChangeKind, DiffPage};
+use metafs_namespace::snapshots::{self, Change, ChangeKind, DiffPage, DiffStart};
 use metafs_namespace::{Caller, ErrorKind, FsError, path};
 use metafs_ports::Client;
 
@@ -100,7 +100,7 @@ impl Diff<'_> {
         }
         let mut listing = ListingPage {
             is_from_earlier: page.is_from_earlier,
-            cursor: page.next_page.unwrap_or_default(),
+            cursor: page.next_page().unwrap_or_default().into(),
             ..ListingPage::default()
         };
         for Change { kind, path, target, inode, is_directory, directory, .. } in page.changes {
@@ -115,7 +115,8 @@ impl Diff<'_> {
         Ok(listing)
     }
 
-    /// Runs steps of `budget` rows until the diff is complete, full or late.
+    /// Runs steps of `budget` rows until the diff is complete, or full or late where a page may
+    /// end.
     async fn collect(
         self,
         room: &mut Room,
@@ -125,13 +126,13 @@ impl Diff<'_> {
         is_full: impl Fn(&Room) -> bool,
     ) -> Result<DiffPage, FsError> {
         let started = Instant::now();
-        let mut all = self.step(room, cursor, budget).await?;
-        while !is_full(room)
-            && started.elapsed() < (if all.may_end() { time } else { MAX_TIME })
-            && let Some(cursor) = all.next.take()
+        let mut all = self.step(room, &cursor.into(), budget).await?;
+        while !(all.may_end() && (is_full(room) || started.elapsed() >= time))
+            && started.elapsed() < MAX_TIME
+            && let Some(start) = all.next.take()
         {
             tokio::task::yield_now().await;
-            let more = self.step(room, &cursor, budget).await?;
+            let more = self.step(room, &start, budget).await?;
             if more.versions != all.versions {
                 let message = format!("{} or its snapshots were replaced; retry", self.path);
                 return Err(FsError::new(ErrorKind::Retriable, message));
@@ -141,10 +142,15 @@ impl Diff<'_> {
         Ok(all)
     }
 
-    async fn step(self, room: &mut Room, cursor: &str, budget: usize) -> Result<DiffPage, FsError> {
+    async fn step(
+        self,
+        room: &mut Room,
+        start: &DiffStart,
+        budget: usize,
+    ) -> Result<DiffPage, FsError> {
         let Self { backend, freshness, caller, path, from, to, .. } = self;
         let step =
-            |view: &CommittedView<'_>| view.snapshot_diff(caller, path, from, to, cursor, budget);
+            |view: &CommittedView<'_>| view.snapshot_diff(caller, path, from, to, start, budget);
         let page = backend.query(freshness, step).await?;
         let bytes = page.changes.iter().map(Change::path_bytes).sum();
         room.add(page.changes.len(), bytes).await?;

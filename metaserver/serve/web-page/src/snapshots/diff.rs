@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use metafs_namespace::snapshots::{Change, ChangeKind, DiffPage, report};
+use metafs_namespace::snapshots::{Change, ChangeKind, DiffPage, DiffStart, report};
 use metafs_namespace::{Failure, path};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -14,8 +14,10 @@ use crate::files::reader::Scope;
 const PAGE: usize = 100;
 const PAGE_BYTES: usize = 256 << 10;
 const PAGE_TIME: Duration = Duration::from_millis(100);
-/// The time for a page that finds only names of other times, at which it cannot end.
+/// The time for a page to find a place at which it may end.
 const MAX_TIME: Duration = Duration::from_millis(500);
+/// The steps that it gets for that in any case, so that a slow disk does not fail it.
+const MIN_STEPS: usize = 8;
 /// Rows that are compared together.
 const BATCH: usize = 100;
 
@@ -65,20 +67,26 @@ pub(crate) fn page(at: Scope<'_, '_>, query: &Query) -> Result<Value, Failure> {
         return Err(invalid("The page compares no path below /.reserved.").into());
     }
     let Query { from, to, cursor } = query;
-    let read = |cursor: &str| at.view.snapshot_diff(at.caller, at.path, from, to, cursor, BATCH);
+    let read =
+        |start: &DiffStart| at.view.snapshot_diff(at.caller, at.path, from, to, start, BATCH);
     let started = Instant::now();
-    let mut all = read(cursor)?;
-    while all.changes.len() < PAGE
-        && all.changes.iter().map(Change::path_bytes).sum::<usize>() < PAGE_BYTES
-        && started.elapsed() < (if all.may_end() { PAGE_TIME } else { MAX_TIME })
-        && let Some(cursor) = all.next.take()
+    let is_full = |changes: &[Change]| {
+        changes.len() >= PAGE || changes.iter().map(Change::path_bytes).sum::<usize>() >= PAGE_BYTES
+    };
+    let mut all = read(&cursor.as_str().into())?;
+    let mut steps = 0;
+    while !(all.may_end() && (is_full(&all.changes) || started.elapsed() >= PAGE_TIME))
+        && (steps < MIN_STEPS || started.elapsed() < MAX_TIME)
+        && let Some(start) = all.next.take()
     {
-        all.append(read(&cursor)?);
+        all.append(read(&start)?);
+        steps = if all.may_end() { 0 } else { steps + 1 };
     }
     if !all.may_end() {
-        return Err(invalid("Too many entries have come and gone. Use hdfs snapshotDiff.").into());
+        return Err(invalid("This diff takes too long for the page. Use hdfs snapshotDiff.").into());
     }
-    let DiffPage { paths, is_from_earlier, changes, next_page: next, .. } = all;
+    let next = all.next_page().map(String::from);
+    let DiffPage { paths, is_from_earlier, changes, .. } = all;
     let changes = report(changes, is_from_earlier).into_iter();
     let changes = Vec::from_iter(changes.map(|one| describe(&paths, is_from_earlier, &one)));
     Ok(json!({"changes": changes, "next": next}))

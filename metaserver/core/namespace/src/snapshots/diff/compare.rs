@@ -32,34 +32,19 @@ fn join(directory: &str, name: &str) -> String {
 
 /// One step of a diff.
 pub(super) struct Comparison<'a, R: ?Sized> {
-    earlier: Side<'a, R>,
-    later: Side<'a, R>,
+    pub earlier: Side<'a, R>,
+    pub later: Side<'a, R>,
     /// The results of [`Self::has_stayed`].
     stayed: HashMap<u64, bool>,
     /// Besides that of the sides.
     work: usize,
     pub cursor: Cursor,
-    /// The last cursor of this step whose name the caller may see. No change was found after it.
-    pub public: Option<Cursor>,
     pub changes: Vec<Change>,
 }
 
 impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
-    pub fn resume([earlier, later]: [Side<'a, R>; 2], cursor: Cursor) -> Result<Self, Failure> {
-        let mut new = Self {
-            earlier,
-            later,
-            stayed: HashMap::new(),
-            work: 0,
-            cursor,
-            public: None,
-            changes: Vec::new(),
-        };
-        // Otherwise the answers to invented cursors would spell the names in a hidden directory.
-        if let Some(id) = new.cursor.inode() {
-            new.enter(id)?;
-        }
-        Ok(new)
+    pub fn new([earlier, later]: [Side<'a, R>; 2], cursor: Cursor) -> Self {
+        Self { earlier, later, stayed: HashMap::new(), work: 0, cursor, changes: Vec::new() }
     }
 
     /// See [`READ_BYTES`].
@@ -86,7 +71,8 @@ impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
     }
 
     /// Whether the rows of the cursor's inode are compared. Otherwise the cursor passes them.
-    fn enter(&mut self, id: u64) -> Result<bool, Failure> {
+    pub fn enter(&mut self) -> Result<bool, Failure> {
+        let Some(id) = self.cursor.inode() else { return Ok(true) };
         if !self.has_stayed(id)? {
             self.cursor.pass_inode();
             return Ok(false);
@@ -96,32 +82,18 @@ impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
         Ok(true)
     }
 
-    /// Adds the changes of the row at a position, unless the cursor has passed it.
-    pub fn visit(
-        &mut self,
-        position: Vec<u8>,
-        between: &Between<'_, impl Rows + ?Sized>,
-    ) -> Result<(), Failure> {
-        if position <= self.cursor.position {
-            return Ok(());
+    /// Adds the changes of the row at the cursor, after [`Self::enter`].
+    pub fn compare(&mut self, between: &Between<'_, impl Rows + ?Sized>) -> Result<(), Failure> {
+        let position = &self.cursor.position;
+        let found = row_at(position).and_then(|row| Some((inode_of(&row)?, row)));
+        let (id, row) = found.ok_or_else(|| keys::corrupt(position, "no row".into()))?;
+        if row[0] == table::DENTRY {
+            return self.compare_entry(id, &row);
         }
-        let found = row_at(&position).and_then(|row| Some((inode_of(&row)?, row)));
-        let (id, row) = found.ok_or_else(|| keys::corrupt(&position, "no row".into()))?;
-        self.cursor.advance(position);
-        if self.enter(id)? {
-            if row[0] == table::DENTRY {
-                let values = self.values(&row)?;
-                // The name is from another time, at which the directory may have been closed.
-                if values.iter().all(Option::is_none) && !self.later.caller.superuser {
-                    return Ok(());
-                }
-                self.compare_entry(id, &row, values)?;
-            } else if self.cursor.is_reported || self.is_modified(id, &row, between)? {
-                self.report(id)?;
-                self.cursor.pass_inode();
-            }
+        if self.cursor.is_reported || self.is_modified(id, &row, between)? {
+            self.report(id)?;
+            self.cursor.pass_inode();
         }
-        self.public = Some(self.cursor.clone());
         Ok(())
     }
 
@@ -178,12 +150,8 @@ impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
         Ok(())
     }
 
-    fn compare_entry(
-        &mut self,
-        directory: u64,
-        row: &[u8],
-        [old, new]: [Option<Bytes>; 2],
-    ) -> Result<(), Failure> {
+    fn compare_entry(&mut self, directory: u64, row: &[u8]) -> Result<(), Failure> {
+        let [old, new] = self.values(row)?;
         if old == new {
             return Ok(());
         }

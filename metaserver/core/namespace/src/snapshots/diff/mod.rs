@@ -5,13 +5,16 @@
 //! that the deletion of a snapshot does not affect.
 
 mod changed;
+mod climb;
 mod compare;
 mod cursor;
 mod side;
+mod step;
 
-use self::changed::{Between, Found};
+use self::changed::Between;
 use self::compare::Comparison;
 use self::cursor::Cursor;
+pub use self::cursor::DiffStart;
 use self::side::{Side, below};
 use crate::caller::Caller;
 use crate::error::{ErrorKind, Failure, FsError};
@@ -26,8 +29,6 @@ use crate::view::View;
 
 /// Work is counted in bytes of paths and values. Reading a row counts as so many.
 const READ_BYTES: usize = 128;
-/// The work that a step may do for each row of its budget.
-const ROW_WORK: usize = 16 * READ_BYTES;
 
 /// The directory that a request names.
 struct Compared<'a> {
@@ -41,7 +42,7 @@ struct Compared<'a> {
 impl<R: Rows + ?Sized> View<'_, R> {
     /// Compares two snapshots at and below `path`. An empty name stands for the live tree.
     ///
-    /// It looks at up to `budget` rows after `cursor`, which is empty at first, and at fewer if
+    /// It looks at up to `budget` rows after `start`, which is empty at first, and at fewer if
     /// they are large or deep. In both versions, the caller must be allowed to list each directory
     /// from `path` down to such a row.
     ///
@@ -53,13 +54,13 @@ impl<R: Rows + ?Sized> View<'_, R> {
         path: &str,
         from: &str,
         to: &str,
-        cursor: &str,
+        start: &DiffStart,
         budget: usize,
     ) -> Result<DiffPage, Failure> {
         let caller = self.effective_caller(caller)?;
         let top = self.compared(&caller, path)?;
         let snapshots = [self.version_named(&top, from)?, self.version_named(&top, to)?];
-        let Some(cursor) = Cursor::parse(cursor) else {
+        let Some(cursor) = Cursor::parse(&start.cursor) else {
             let message = "The start of a diff must be one that an earlier page has returned";
             return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
         };
@@ -69,28 +70,15 @@ impl<R: Rows + ?Sized> View<'_, R> {
         let [from, to] = snapshots.map(|snapshot| snapshot.map_or(u32::MAX, |at| at.id));
         let sides = if from < to { [one, other] } else { [other, one] };
         let between = Between { rows: self.rows, root: top.root, ids: from.min(to)..from.max(to) };
-        let (mut comparison, budget) = (Comparison::resume(sides, cursor)?, budget.max(1));
-        let Found { positions, mut has_more } =
-            between.rows_after(&comparison.cursor.position, budget)?;
-        // The longest way to an inode does not count, since the next step may have to repeat it.
-        let (mut longest, limit) = (comparison.work(), budget.saturating_mul(ROW_WORK));
-        for position in positions {
-            let before = comparison.work();
-            if before - longest > limit {
-                has_more = true;
-                break;
-            }
-            comparison.visit(position, &between)?;
-            longest = longest.max(comparison.work() - before);
-        }
+        let (changes, next) =
+            Comparison::new(sides, cursor).step(&between, start, budget.max(1))?;
         Ok(DiffPage {
             versions: snapshots.map(|snapshot| FileRef { inode: top.id, snapshot }),
             paths: [from_path, to_path],
             root: top.root_path,
             is_from_earlier: from < to,
-            next: has_more.then(|| comparison.cursor.to_text()),
-            next_page: comparison.public.filter(|_| has_more).as_ref().map(Cursor::to_text),
-            changes: comparison.changes,
+            changes,
+            next,
         })
     }
 

@@ -7,17 +7,15 @@ use std::sync::Arc;
 use smol_str::SmolStr;
 
 use super::READ_BYTES;
+use super::climb::{Climbs, MAX_DEPTH, too_deep};
 use crate::caller::Caller;
-use crate::error::{ErrorKind, Failure, FsError, RowsError};
+use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
 use crate::permission::access::Access;
 use crate::permission::{Checks, Subject, denied, is_allowed};
 use crate::rows::Rows;
 use crate::snapshots::versions::Version;
 use crate::{keys, path};
-
-/// Limits the time and the memory for one inode. Only renames make so deep a tree.
-const MAX_DEPTH: usize = 16 * path::MAX_PATH_DEPTH;
 
 struct Place {
     parent: u64,
@@ -28,7 +26,7 @@ struct Place {
 
 pub(super) struct Side<'a, R: ?Sized> {
     pub rows: Version<'a, R>,
-    pub caller: &'a Caller,
+    caller: &'a Caller,
     top: u64,
     /// The number of directories below the top.
     directories: u64,
@@ -40,6 +38,7 @@ pub(super) struct Side<'a, R: ?Sized> {
     last: Option<Arc<Inode>>,
     /// See [`READ_BYTES`].
     pub work: usize,
+    pub climbs: Climbs,
 }
 
 /// Appends a relative path, which may be empty.
@@ -50,8 +49,8 @@ pub(super) fn below(top: &str, relative: &str) -> String {
 impl<'a, R: Rows + ?Sized> Side<'a, R> {
     /// A version that lacks the compared directory.
     pub fn empty(rows: Version<'a, R>, caller: &'a Caller) -> Self {
-        let (top_path, places) = Default::default();
-        Self { rows, caller, top: 0, directories: 0, top_path, places, last: None, work: 0 }
+        let (top_path, places, climbs) = Default::default();
+        Self { rows, caller, top: 0, directories: 0, top_path, places, last: None, work: 0, climbs }
     }
 
     pub fn new(
@@ -90,15 +89,14 @@ impl<'a, R: Rows + ?Sized> Side<'a, R> {
     }
 
     /// Whether an inode is in the tree. The following methods know only inodes that this has found.
+    ///
+    /// For a very deep inode, it fails and starts a climb. It can be repeated after that.
     pub fn find(&mut self, wanted: u64) -> Result<bool, Failure> {
         let (mut id, mut chain) = (wanted, Vec::new());
-        while !self.places.contains_key(&id) {
+        while !self.places.contains_key(&id) && !self.climbs.is_outside(id) {
             if chain.len() == MAX_DEPTH {
-                let message = format!(
-                    "Cannot compare the snapshots: inode {wanted} has changed, and is more than \
-                     {MAX_DEPTH} levels deep"
-                );
-                return Err(FsError::new(ErrorKind::Snapshot, message).into());
+                self.climbs.start(wanted);
+                return Err(too_deep(wanted));
             }
             // Rows of inodes that the version lacks may form a cycle.
             self.places.insert(id, None);
@@ -124,6 +122,10 @@ impl<'a, R: Rows + ?Sized> Side<'a, R> {
             }
         }
         Ok(self.place(wanted).is_some())
+    }
+
+    pub fn climb(&mut self) -> Result<(), Failure> {
+        self.climbs.advance(&self.rows, self.top, self.directories)
     }
 
     pub fn inode(&mut self, id: u64) -> Result<Arc<Inode>, RowsError> {

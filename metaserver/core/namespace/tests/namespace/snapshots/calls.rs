@@ -228,13 +228,13 @@ fn a_diff_has_the_order_of_hdfs_in_both_directions_and_below_the_root() {
     let backward = ["M ", "- h", "+ h", "M a", "R b/y a/x", "M b", "M a/x/f"];
     assert_eq!(diff_in_pages(&fs, "/r", "", "s", 100), backward);
     assert_eq!(diff_in_pages(&fs, "/r/b", "s", "", 100), ["M ", "+ y"]);
-    let of_file = fs.view().snapshot_diff(&fs.hdfs(), "/r/h", "s", "", "", 9);
+    let of_file = fs.view().snapshot_diff(&fs.hdfs(), "/r/h", "s", "", &"".into(), 9);
     assert!(matches!(of_file, Err(Failure::Fs(error)) if error.kind == ErrorKind::AccessControl));
     for (path, to, cursor) in
         [("/", "", ""), ("/r", "none", ""), ("/r", "", "zz"), ("/r", "", "00")]
     {
         assert!(matches!(
-            fs.view().snapshot_diff(&fs.hdfs(), path, "s", to, cursor, 9),
+            fs.view().snapshot_diff(&fs.hdfs(), path, "s", to, &cursor.into(), 9),
             Err(Failure::Fs(_))
         ));
     }
@@ -253,7 +253,7 @@ fn neither_a_diff_nor_its_cursors_and_errors_have_a_hidden_name() {
     fs.must(mkdirs("/r/closed/secret/secret"));
     fs.must(rename("/r/open/moved", "/r/closed/secret2", RenameMode::NoReplace));
     let ann = fs.settings.caller("ann");
-    let is_allowed = |path, to, mut cursor: String| loop {
+    let is_allowed = |path, to, mut cursor: DiffStart| loop {
         let page = fs.view().snapshot_diff(&ann, path, "s", to, &cursor, 1);
         let text = format!("{page:?}");
         assert!(!text.contains("secret") && !text.contains("736563726574"), "{text}");
@@ -266,15 +266,19 @@ fn neither_a_diff_nor_its_cursors_and_errors_have_a_hidden_name() {
             }
         }
     };
-    assert!(is_allowed("/r", "t", String::new()) && is_allowed("/r/open", "", String::new()));
-    assert!(!is_allowed("/r", "", String::new()));
+    assert!(is_allowed("/r", "t", "".into()) && is_allowed("/r/open", "", "".into()));
+    assert!(!is_allowed("/r", "", "".into()));
     // A cursor after all rows of a hidden directory gets the same answer as one before them.
     let hidden = fs.status("/r/closed/secret").unwrap().inode;
-    assert!(["01", "0a"].iter().all(|at| !is_allowed("/r", "", format!("{hidden:016x}{at}00"))));
+    assert!(["01", "0a"].iter().all(|at| !is_allowed(
+        "/r",
+        "",
+        format!("{hidden:016x}{at}00").as_str().into()
+    )));
 }
 
 #[test]
-fn the_cursor_for_a_client_has_no_name_of_another_time() {
+fn names_of_another_time_are_in_no_cursor_and_move_the_end_of_no_page() {
     let mut fs = with_root();
     fs.must(create_snapshot("/r", "s"));
     fs.must(chmod("/r", 0o700));
@@ -289,17 +293,27 @@ fn the_cursor_for_a_client_has_no_name_of_another_time() {
     fs.must(chmod("/r", 0o755));
     let ann = fs.settings.caller("ann");
     for budget in 1..4 {
-        let step = |at: &str| fs.view().snapshot_diff(&ann, "/r", "s", "", at, budget).unwrap();
+        let step =
+            |at: &DiffStart| fs.view().snapshot_diff(&ann, "/r", "s", "", at, budget).unwrap();
+        let read = |cursor: &str| {
+            let mut page = step(&cursor.into());
+            while !page.may_end() {
+                page.append(step(page.next.as_ref().unwrap()));
+            }
+            page
+        };
+        // Invented cursors just before and after a hidden name: they end in `r` and `t`.
+        let (root, entries) = (fs.status("/r").unwrap().inode, table::DENTRY);
+        for name in b'a'..=b'd' {
+            let guess = |end: u8| read(&format!("{root:016x}{entries:02x}{name:02x}{end:02x}01"));
+            assert_eq!(guess(b'r'), guess(b't'));
+        }
         let (mut next, mut paths) = (Some(String::new()), Vec::new());
         while let Some(cursor) = next {
             assert!(!cursor.contains("736563726574"), "{cursor}");
-            let mut page = step(&cursor);
-            while !page.may_end() {
-                let more = step(page.next.as_ref().unwrap());
-                page.append(more);
-            }
+            let page = read(&cursor);
+            next = page.next_page().map(String::from);
             paths.extend(page.changes.into_iter().map(|change| change.path));
-            next = page.next_page;
         }
         assert_eq!(paths, ["", "a", "b", "c", "d"]);
     }
@@ -313,7 +327,7 @@ fn a_diff_in_pages_is_complete_while_a_snapshot_between_its_ends_is_merged() {
     fs.must(create_snapshot("/r", "between"));
     (0..9).for_each(|number| _ = fs.must(mkdirs(&format!("/r/{number}"))));
     fs.must(delete_snapshot("/r", "between"));
-    let (mut cursor, mut paths) = (Some(String::new()), Vec::new());
+    let (mut cursor, mut paths) = (Some(DiffStart::default()), Vec::new());
     while let Some(start) = cursor {
         let page = fs.view().snapshot_diff(&fs.hdfs(), "/r", "first", "", &start, 2).unwrap();
         paths.extend(page.changes.into_iter().map(|change| change.path));

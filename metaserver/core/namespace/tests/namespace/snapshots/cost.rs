@@ -6,7 +6,7 @@ use std::ops::{Bound, ControlFlow};
 use bytes::Bytes;
 use metafs_namespace::command::RenameMode;
 use metafs_namespace::snapshots::{Change, DiffPage};
-use metafs_namespace::{MemoryRows, Rows, RowsError, View};
+use metafs_namespace::{Failure, MemoryRows, Rows, RowsError, View};
 
 use super::*;
 
@@ -73,7 +73,8 @@ fn a_diff_needs_few_seeks_and_is_the_same_if_they_give_up() {
     fs.must(create_snapshot("/r", "b"));
     let diff = |limit| {
         let rows = Counted::new(&fs, limit);
-        let page = View::new(&rows).unwrap().snapshot_diff(&fs.hdfs(), "/r", "a", "b", "", 9999);
+        let page =
+            View::new(&rows).unwrap().snapshot_diff(&fs.hdfs(), "/r", "a", "b", &"".into(), 9999);
         (page.unwrap().changes, rows.seeks.get())
     };
     let (changes, seeks) = diff(usize::MAX);
@@ -87,7 +88,8 @@ fn a_diff_needs_few_seeks_and_is_the_same_if_they_give_up() {
 /// The steps of a diff from the snapshot `a`, each with the seeks and the rows that it has scanned.
 fn steps(fs: &Fs, user: &str, to: &str) -> Vec<(Vec<Change>, usize, usize)> {
     let (rows, caller) = (Counted::new(fs, usize::MAX), fs.settings.caller(user));
-    let (view, mut all, mut cursor) = (View::new(&rows).unwrap(), vec![], Some(String::new()));
+    let (view, mut all, mut cursor) =
+        (View::new(&rows).unwrap(), vec![], Some(DiffStart::default()));
     while let Some(start) = cursor {
         let DiffPage { changes, next, .. } =
             view.snapshot_diff(&caller, "/r", "a", to, &start, 200).unwrap();
@@ -136,6 +138,7 @@ fn a_tree_that_is_too_deep_does_not_fail_the_diff_of_its_neighbour() {
     let mut fs = with_root();
     fs.must(mkdirs("/r/0"));
     fs.must(mkdirs("/r/own"));
+    fs.must(mkdirs("/r/large/moved"));
     fs.must(create_snapshot("/r", "a"));
     for tree in 0..17 {
         let below = format!("/r/{}{}", tree + 1, "/d".repeat(950));
@@ -143,6 +146,7 @@ fn a_tree_that_is_too_deep_does_not_fail_the_diff_of_its_neighbour() {
         fs.must(rename(&format!("/r/{tree}"), &format!("{below}/t"), RenameMode::NoReplace));
     }
     fs.must(rename("/r/17", "/r/deep", RenameMode::NoReplace));
+    apply_to(&mut fs, (0..170).map(|tree| format!("/r/large/{tree}{}", "/d".repeat(99))), mkdirs);
     fs.must(create_snapshot("/r", "b"));
     // A cursor makes the diff look for the deepest inode, as a change of it would.
     let cursor = format!("{:016x}0100", fs.status("/r/.snapshot/a/0").unwrap().inode);
@@ -150,9 +154,34 @@ fn a_tree_that_is_too_deep_does_not_fail_the_diff_of_its_neighbour() {
         .map(|path| fs.view().depth_of(fs.status(path).unwrap().inode).unwrap());
     assert_eq!(depths, [2, 1000]);
     fs.must(chmod("/r/own", 0o555));
-    let diff = |path| fs.view().snapshot_diff(&fs.hdfs(), path, "b", "", &cursor, 200);
-    assert_eq!(diff("/r/own").unwrap().changes.len(), 1);
+    fs.must(chmod("/r/large", 0o555));
+    let diff = |path| {
+        let step = |at: &DiffStart| fs.view().snapshot_diff(&fs.hdfs(), path, "b", "", at, 200);
+        let mut page = step(&cursor.as_str().into())?;
+        while let Some(next) = page.next.take() {
+            page.append(step(&next)?);
+        }
+        Ok::<_, Failure>(page.changes.len())
+    };
+    assert_eq!(["/r/own", "/r/large"].map(|path| diff(path).unwrap()), [1, 1]);
     assert!(format!("{:?}", diff("/r/deep")).contains("levels deep"));
+    // The way to the target of a move is interrupted in the middle of a row.
+    let deepest = fs.status("/r/.snapshot/a/0").unwrap().inode;
+    fs.must(create_snapshot("/r", "c"));
+    let mut moves = Vec::new();
+    for tree in 0..17 {
+        let top = if tree == 0 { "/r/deep".into() } else { format!("/r/{}", tree - 1) };
+        moves.push((format!("{top}{}/t", "/d".repeat(950)), format!("/r/{tree}")));
+    }
+    for (below, top) in &moves {
+        fs.must(rename(below, top, RenameMode::NoReplace));
+    }
+    assert_eq!(fs.status("/r/16").unwrap().inode, deepest);
+    fs.must(rename("/r/large/moved", "/r/16/moved", RenameMode::NoReplace));
+    for (below, top) in moves.iter().rev() {
+        fs.must(rename(top, below, RenameMode::NoReplace));
+    }
+    assert_eq!(diff_in_pages(&fs, "/r/large", "c", "", 9999), ["M ", "- moved"]);
 }
 
 #[test]

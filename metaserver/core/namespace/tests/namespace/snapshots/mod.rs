@@ -11,7 +11,7 @@ mod random;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::command::{Adoption, BlockOp, CreateOptions, content_digest};
 use metafs_namespace::keys::table;
-use metafs_namespace::snapshots::SnapshotOp;
+use metafs_namespace::snapshots::{DiffStart, SnapshotOp};
 use metafs_namespace::{Format, Mutation, Op, Reply, Settings};
 
 use crate::fs::*;
@@ -155,7 +155,8 @@ fn live_counts(fs: &Fs, path: &str) -> [u64; 4] {
 
 /// The lines of a diff, in the order of HDFS's report.
 fn diff_in_pages(fs: &Fs, path: &str, from: &str, to: &str, budget: usize) -> Vec<String> {
-    let (mut cursor, mut changes, mut is_from_earlier) = (Some(String::new()), Vec::new(), true);
+    let (mut cursor, mut changes, mut is_from_earlier) =
+        (Some(DiffStart::default()), Vec::new(), true);
     while let Some(start) = cursor {
         let page = fs.view().snapshot_diff(&fs.hdfs(), path, from, to, &start, budget).unwrap();
         changes.extend(page.changes);
