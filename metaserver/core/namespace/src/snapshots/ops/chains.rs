@@ -22,6 +22,8 @@ pub(super) struct Walks {
     pub levels: usize,
     /// The answers of [`Batch::snapshot_has`].
     contained: BTreeMap<(u32, u64), bool>,
+    /// By snapshot and inode: the lowest id from which on all snapshots are known to lack it too.
+    pub absent_since: BTreeMap<(u32, u64), u32>,
 }
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -36,6 +38,26 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             None if self.is_last_snapshot(snapshot)? => Ok(None),
             None => first_version(self, snapshot, row),
         }
+    }
+
+    /// The last version of a row under a lower id. Scans only go forward, so it bisects the ids.
+    pub(super) fn version_before(
+        &mut self,
+        at: SnapshotRef,
+        row: &[u8],
+    ) -> Result<Option<(u32, Saved)>, RowsError> {
+        let (mut ids, mut id, mut last) = (0..at.id, 0, None);
+        while !ids.is_empty() {
+            match first_version(self, SnapshotRef { id, ..at }, row)? {
+                Some((found, saved)) if found < ids.end => {
+                    last = Some((found, saved));
+                    ids.start = found + 1;
+                }
+                _ => ids.end = id,
+            }
+            id = ids.start.midpoint(ids.end);
+        }
+        Ok(last)
     }
 
     /// Whether its root can have no version under a higher id.

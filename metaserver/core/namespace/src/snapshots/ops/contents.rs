@@ -1,5 +1,6 @@
 //! Saves the bytes that inline files lose; see [`crate::snapshots::contents`].
 
+use super::chains::Walks;
 use crate::batch::Batch;
 use crate::error::RowsError;
 use crate::features::SHARED_CONTENTS;
@@ -11,7 +12,7 @@ use crate::snapshots::contents::{Suffix, body, inline_length};
 use crate::snapshots::covers::CoverFinder;
 use crate::snapshots::fields::Cover;
 use crate::snapshots::keys::old;
-use crate::snapshots::saved::{Fate, Saved, first_version};
+use crate::snapshots::saved::{Fate, Saved};
 
 /// A whole version follows so many partial ones, so that no read needs more rows.
 const MAX_PARTS: u32 = 32;
@@ -50,20 +51,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.store_version(at, row, &Saved { value: suffix.value(), start: suffix.start, ..saved })
     }
 
-    /// Computes [`Saved::parts_before`]. Scans only go forward, so it bisects the ids.
+    /// Computes [`Saved::parts_before`].
     fn parts_before(&mut self, at: SnapshotRef, row: &[u8]) -> Result<u32, RowsError> {
-        let (mut ids, mut id, mut parts) = (0..at.id, 0, 0);
-        while !ids.is_empty() {
-            match first_version(self, SnapshotRef { id, ..at }, row)? {
-                Some((found, saved)) if found < ids.end => {
-                    parts = if saved.start > 0 { saved.parts_before.saturating_add(1) } else { 0 };
-                    ids.start = found + 1;
-                }
-                _ => ids.end = id,
-            }
-            id = ids.start.midpoint(ids.end);
-        }
-        Ok(parts)
+        let partial = self.version_before(at, row)?.filter(|(_, saved)| saved.start > 0);
+        Ok(partial.map_or(0, |(_, saved)| saved.parts_before.saturating_add(1)))
     }
 
     /// Returns the version of `heir` with the bytes that it reads from the `next` one, if any.
@@ -94,8 +85,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if !self.overlay.has_journal() || !self.state.format.has(SHARED_CONTENTS) {
             return Ok(false);
         }
-        for (_, at) in CoverFinder::default().find(self, file)? {
-            let version = self.version(at, &keys::content(file))?;
+        let (row, walks) = (&keys::content(file), &mut Walks::default());
+        for (cover, newest) in CoverFinder::default().find(self, file)? {
+            let Some(at) = self.keeper(walks, (cover.from, newest), row)? else { continue };
+            let version = self.version(at, row)?;
             if version.is_none_or(|(id, it)| id != at.id || matches!(it.fate, Fate::Shared(_)))
                 && self.content_in(at, file)?.0 > length
             {

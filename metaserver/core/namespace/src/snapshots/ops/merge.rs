@@ -97,6 +97,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let (saved, mut bytes): (Saved, _) = (keys::decode(&key, &value)?, value.len() as u64);
         let heir = previous.filter(|it| it.id >= saved.from && inode < it.horizon);
         let heir = heir.map(|snapshot| SnapshotRef { id: snapshot.id, ..deleted });
+        let heir = heir.map(|at| self.keeper(&mut ledger.walks, (saved.from, at), row));
+        let heir = heir.transpose()?.flatten();
         let read = heir.map(|heir| self.version(heir, row)).transpose()?.flatten();
         self.overlay.set_known_raw(index, Some(keys::PRESENT), None);
         self.overlay.set_raw(&key, None)?;

@@ -8,6 +8,7 @@ mod contents;
 mod fates;
 mod growth;
 mod guards;
+mod keepers;
 mod merge;
 mod ordered;
 mod save;

@@ -89,6 +89,7 @@ struct Saver<'b, 'a, R: Rows + ?Sized> {
     journal: &'b Journal,
     counters: Counters,
     finder: CoverFinder,
+    ledger: Ledger,
     other_covers: Option<OtherCovers<'b>>,
     losses: Vec<(SnapshotRef, Loss)>,
 }
@@ -108,6 +109,24 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
             .transpose()?
             .unwrap_or_default()
             .into_iter())
+    }
+
+    /// Like [`Self::covers`] for a block or a content, once all entries and inodes are saved.
+    fn keepers(
+        &mut self,
+        id: u64,
+        row: &[u8],
+    ) -> Result<SmallVec<[(Cover, SnapshotRef); 1]>, RowsError> {
+        let mut keepers = SmallVec::new();
+        for (cover, newest) in self.covers(id)? {
+            if let Some(at) =
+                self.batch.keeper(&mut self.ledger.walks, (cover.from, newest), row)?
+            {
+                let until = if at == newest { cover.until } else { at.id + 1 };
+                keepers.push((Cover { until, ..cover }, at));
+            }
+        }
+        Ok(keepers)
     }
 
     /// Whether a row has a version in a later snapshot than the newest one of its cover.
@@ -153,7 +172,12 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
                 self.save(cover, &keys::acl(id), 0, value)?;
             }
         }
-        // The blocks must remember the replication that they have in the snapshot.
+        Ok(())
+    }
+
+    /// The blocks must remember the replication that they have in the snapshot.
+    fn save_replication(&mut self, before: &Inode) -> Result<(), RowsError> {
+        let (id, now) = (before.id, self.batch.overlay.inode(before.id)?);
         let replication = |inode: &Inode| inode.file().map(|file| file.replication);
         if now.is_some_and(|now| replication(&now) != replication(before))
             && self.covers(id)?.next().is_some()
@@ -229,7 +253,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         }
         let kept = if before.starts_with(now) { now.len() } else { 0 };
         let is_inline = self.batch.overlay.inode(id)?.map(|file| file.is_inline());
-        for cover @ (_, snapshot) in self.covers(id)? {
+        for cover @ (_, snapshot) in self.keepers(id, &keys::content(id))? {
             self.batch.save_content(cover, id, before, kept)?;
             let loss = match is_inline {
                 None => Loss::Data(keys::content(id), 0, Fate::Deleted(0)),
@@ -270,7 +294,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
             };
             (old.id, fate)
         });
-        for cover @ (_, snapshot) in self.covers(id)? {
+        for cover @ (_, snapshot) in self.keepers(id, row)? {
             self.save(cover, row, former.unwrap_or(1), || Ok(before.cloned()))?;
             let loss = |(block, fate)| (snapshot, Loss::Data(row.to_vec(), block, fate));
             self.losses.extend(fate.map(loss));
@@ -304,7 +328,6 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
     fn run(mut self) -> Result<(), RowsError> {
         let Journal { inodes, dentries, raw } = self.journal;
         inodes.values().flatten().try_for_each(|before| self.save_inode(before))?;
-        raw.iter().try_for_each(|(row, before)| self.save_raw(row, before.as_ref()))?;
         let mut moved = BTreeSet::new();
         for ((directory, name), before) in dentries {
             let now = self.batch.overlay.dentry(*directory, name)?;
@@ -313,13 +336,19 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
                 moved.extend(before.iter().chain(&now).map(|entry| entry.child));
             }
         }
+        // An entry is charged last, without what is charged below it by then.
+        let lost_entries = std::mem::take(&mut self.losses);
+        let mut files = inodes.values().flatten().filter(|before| !before.is_directory());
+        files.try_for_each(|before| self.save_replication(before))?;
+        raw.iter().try_for_each(|(row, before)| self.save_raw(row, before.as_ref()))?;
+        self.losses.extend(lost_entries);
         // Each pin must follow from the covers before the command, so those are found first.
         for id in &moved {
             self.finder
                 .covers(&mut Before { now: &mut *self.batch, journal: self.journal }, *id)?;
         }
         moved.into_iter().try_for_each(|id| self.pin(id))?;
-        let (batch, ledger) = (self.batch, &mut Ledger::default());
+        let (batch, ledger) = (self.batch, &mut self.ledger);
         self.losses.into_iter().try_for_each(|(at, loss)| match loss {
             Loss::Entry(directory, entry) => batch.charge_entry(ledger, at, directory, entry),
             Loss::Data(row, block, fate) => {
@@ -357,8 +386,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<(), RowsError> {
         if let Some(journal) = &self.overlay.take_journal() {
             let (counters, finder) = (self.snapshot_counters()?, CoverFinder::default());
-            Saver { batch: self, journal, counters, finder, other_covers, losses: Vec::new() }
-                .run()?;
+            let (ledger, losses) = Default::default();
+            Saver { batch: self, journal, counters, finder, ledger, other_covers, losses }.run()?;
         }
         while let Some((_, block)) = self.removed_blocks.pop_first() {
             self.hold_or_forget(block)?;

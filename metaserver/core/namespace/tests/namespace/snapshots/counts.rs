@@ -242,18 +242,52 @@ fn a_file_below_more_than_1000_levels_is_charged_from_format_6_on() {
     }
 }
 
+/// `/r/u/d` is outside of the root during these snapshots.
+fn leave_and_return(fs: &mut Fs, names: std::ops::Range<u32>) {
+    fs.must(rename("/r/u/d", "/d", RenameMode::NoReplace));
+    for name in names {
+        fs.must(create_snapshot("/r", &name.to_string()));
+    }
+    fs.must(rename("/d", "/r/u/d", RenameMode::NoReplace));
+}
+
 #[test]
-fn a_block_counts_while_a_snapshot_keeps_it_that_lacks_its_file() {
+fn a_snapshot_that_lacks_a_file_keeps_none_of_its_bytes() {
+    for names in [&["before"][..], &["before", "after"], &["after", "before"]] {
+        let mut fs = with_root_at(Format::V6);
+        let block = write(&mut fs, "/r/u/d/f", 100);
+        fs.must(put("/r/u/d/inline", "more bytes than the other fields of a row have"));
+        let space = counts(&fs, "/r/u")[3];
+        fs.must(create_snapshot("/r", "before"));
+        leave_and_return(&mut fs, 0..20);
+        leave_and_return(&mut fs, 20..40);
+        if names.contains(&"after") {
+            fs.must(create_snapshot("/r", "after"));
+        }
+        fs.must(delete("/r/u/d", true));
+        check::reap(&mut fs.rows, 5);
+        let kept =
+            |fs: &Fs| [fs.view().block_by_id(block.id).unwrap().is_some(), saved_bytes(fs) > 0];
+        for name in names {
+            assert!(kept(&fs) == [true; 2] && counts(&fs, "/r/u")[3] >= space);
+            assert_eq!(counts(&fs, "/r")[3], counts(&fs, "/r/u")[3]);
+            fs.must(delete_snapshot("/r", name));
+            merge(&mut fs);
+        }
+        assert_eq!((kept(&fs), summary(&fs)[2]), ([false; 2], 0));
+    }
+}
+
+#[test]
+fn after_many_absences_a_block_counts_while_a_snapshot_keeps_it_that_lacks_its_file() {
     let mut fs = with_root_at(Format::V6);
-    let block = write(&mut fs, "/r/f", 100);
+    let block = write(&mut fs, "/r/u/d/f", 100);
     fs.must(create_snapshot("/r", "with"));
-    fs.must(rename("/r/f", "/f", RenameMode::NoReplace));
-    fs.must(create_snapshot("/r", "without"));
-    fs.must(rename("/f", "/r/f", RenameMode::NoReplace));
-    fs.must(delete("/r/f", false));
+    (0..9).for_each(|name| leave_and_return(&mut fs, name..name + 1));
+    fs.must(delete("/r/u/d/f", false));
     fs.must(delete_snapshot("/r", "with"));
     let found = |fs: &Fs| (fs.view().block_by_id(block.id).unwrap().is_some(), summary(fs)[2]);
     assert_eq!(found(&fs), (true, 100));
-    fs.must(delete_snapshot("/r", "without"));
+    fs.must(delete_snapshot("/r", "8"));
     assert_eq!(found(&fs), (false, 0));
 }
