@@ -52,6 +52,45 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(None)
     }
 
+    /// The change of the counts for quotas when an inode is replaced.
+    pub(crate) fn freed_by(&mut self, inode: &Inode) -> Result<Delta, RowsError> {
+        let mut change = Delta::of(inode).negated();
+        if !self.is_in_snapshot(inode.id)? {
+            return Ok(change);
+        } else if !self.state.format.has(FULL_CHARGES) {
+            return Ok(Delta::NONE);
+        }
+        change = change.plus(self.charge_of_move(inode)?.unwrap_or_default());
+        for (cover, newest) in CoverFinder::default().find(self, inode.id)? {
+            change = change.plus(self.kept_growth((cover.from, newest), inode)?.above(inode));
+        }
+        // A charge never blocks a deletion.
+        Ok(if change.space > 0 { Delta { files: change.files, ..Delta::NONE } } else { change })
+    }
+
+    /// What a file has appended to the blocks that it shares with snapshots. They keep that too.
+    fn kept_growth(&mut self, cover: (u32, SnapshotRef), file: &Inode) -> Result<Delta, RowsError> {
+        let (walks, mut sum) = (&mut Walks::default(), Delta::NONE);
+        for index in 0..file.block_count() {
+            let row = &keys::block(file.id, index);
+            let Some(at) = self.keeper(walks, cover, row)? else { continue };
+            let (live, Some(body)) = (self.block(file.id, index)?, file.file()) else { break };
+            let saved = match self.version(at, row)? {
+                Some((_, saved)) => saved,
+                None => Saved::whole(self.overlay.raw(row)?, 0, body.replication),
+            };
+            if let Some(shared) = saved.data(row)?.filter(|it| it.id == live.block.id) {
+                let length = live.block.length;
+                let full = if live.has_targets() { length.max(body.block_size) } else { length };
+                // A snapshot without the file is charged for the whole block.
+                let charged =
+                    if self.snapshot_has(walks, at, file.id)? { shared.length } else { 0 };
+                sum = sum.plus(appended(&saved, charged, Fate::Abandoned { length, full }).all);
+            }
+        }
+        Ok(sum)
+    }
+
     /// Charges an entry that `directory` has lost, with what is not charged yet below it.
     pub(super) fn charge_entry(
         &mut self,

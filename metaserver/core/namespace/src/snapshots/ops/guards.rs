@@ -9,7 +9,6 @@ use crate::inode::Inode;
 use crate::keys;
 use crate::path::reserved::path_within;
 use crate::path::{self, MAX_PATH_DEPTH};
-use crate::quota::usage::Delta;
 use crate::rows::Rows;
 use crate::snapshots::covers::CoverFinder;
 use crate::snapshots::keys::Section;
@@ -52,11 +51,6 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Whether a snapshot contains the inode.
     pub(crate) fn is_in_snapshot(&mut self, id: u64) -> Result<bool, RowsError> {
         Ok(self.overlay.has_journal() && !CoverFinder::default().find(self, id)?.is_empty())
-    }
-
-    /// The change of the counts for quotas when an inode is replaced.
-    pub(crate) fn freed_by(&mut self, inode: &Inode) -> Result<Delta, RowsError> {
-        Ok(if self.is_in_snapshot(inode.id)? { Delta::NONE } else { Delta::of(inode).negated() })
     }
 
     /// Names a root at or below `top` for a message.

@@ -291,3 +291,31 @@ fn after_many_absences_a_block_counts_while_a_snapshot_keeps_it_that_lacks_its_f
     fs.must(delete_snapshot("/r", "8"));
     assert_eq!(found(&fs), (false, 0));
 }
+
+#[test]
+fn a_replaced_file_frees_what_its_snapshot_will_not_be_charged_for() {
+    // Where the file is replaced, what is appended to its shared block, and the bytes that it frees.
+    for (format, path, appended, freed) in [
+        (Format::V6, "/r/q/f", 0, 0),
+        (Format::V6, "/r/q/f", 50, 0),
+        (Format::V6, "/r/q/g", 0, 100),
+        (Format::V6, "/r/q/g", 50, 100),
+        (Format::V6, "/q/f", 0, 100),
+        (Format::V5, "/q/f", 0, 0),
+    ] {
+        let (mut fs, top) = (with_root_at(format), path.rsplit_once('/').unwrap().0);
+        let block = write(&mut fs, "/r/q/f", 100);
+        fs.must(mkdirs("/q"));
+        fs.must(create_snapshot("/r", "s"));
+        fs.must(rename("/r/q/f", path, RenameMode::Legacy));
+        append(&mut fs, path, block, 100 + appended);
+        let limit = counts(&fs, top)[3] + 1;
+        fs.must(quota(top, QuotaChange::Keep, QuotaChange::Set(limit)));
+        write(&mut fs, "/large", freed + 2);
+        write(&mut fs, "/fitting", freed + 1);
+        let error = fs.mutate(rename("/large", path, RenameMode::Overwrite)).unwrap_err();
+        assert_eq!(error.kind, ErrorKind::DsQuotaExceeded);
+        fs.must(rename("/fitting", path, RenameMode::Overwrite));
+        assert!(format == Format::V5 || counts(&fs, top)[3] == limit, "{path} {appended}");
+    }
+}
