@@ -36,6 +36,32 @@ fn an_append_saves_no_bytes_from_format_6_on() {
 }
 
 #[test]
+fn the_copies_of_format_5_count_for_the_limit_of_inline_bytes_and_do_not_grow() {
+    let mut fs = with_file(Format::V5);
+    for turn in 0..8 {
+        if turn == 5 {
+            fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
+        }
+        fs.must(create_snapshot("/r", &turn.to_string()));
+        append_inline("/r/f", vec![7], |it| Some(fs.must(it)));
+    }
+    assert_eq!(saved_bytes(&fs).div_ceil(1000), 5);
+    let settings = Settings { max_inline_bytes_per_user: Some(4000), ..fs.settings.clone() };
+    fs.apply(Op::SetSettings(settings.into())).unwrap();
+    while fs.apply(Op::Census { max_rows: 100 }).unwrap() == Reply::Bool(true) {}
+    fs.must(Mutation::SetOwner { path: "/r".into(), owner: Some("ann".into()), group: None });
+    let error = fs.as_user("ann", create_snapshot("/r", "more")).unwrap_err();
+    assert!(error.message.contains("bytes of inline files, and the limit is 4000"), "{error}");
+    // Quotas count each byte that a snapshot shows, whichever copy is left.
+    fs.must(cut(0));
+    for turn in (0..8_u64).rev() {
+        assert_eq!(counts(&fs, "/r")[3], 1000 + turn);
+        fs.must(delete_snapshot("/r", &turn.to_string()));
+    }
+    assert_eq!((saved_bytes(&fs), counts(&fs, "/r")[3]), (0, 0));
+}
+
+#[test]
 fn truncations_save_their_ends_and_now_and_then_a_whole_version() {
     let mut fs = with_file(Format::V6);
     let mut lengths = Vec::from_iter((931..=1000_u64).rev());
