@@ -132,7 +132,8 @@ async fn api(page: &Page, name: &str, request: Request) -> Result<Response, FsEr
         ("GET", "blocks") => reader.run(read("open"), move |at| blocks::of_file(at, offset)).await,
         ("GET", "entry") => reader.run(read("getfileinfo"), entry::details).await,
         ("GET", "list") => {
-            let query = parse(&head.uri)?;
+            let mut query: listing::Query = parse(&head.uri)?;
+            query.passed = Box::pin(reader.start_of_page(visitor, path, query.start())).await?;
             reader.run(read("listStatus"), move |at| listing::step(at, &query, listing::STEP)).await
         }
         ("GET", "findings") => {

@@ -56,6 +56,15 @@ impl Page {
     }
 }
 
+/// The start of a listing that omits all names before `name`. No name has the byte 255.
+fn right_before(name: &str) -> Vec<u8> {
+    let mut start = name.as_bytes().to_vec();
+    if let Some(lower) = start.pop().and_then(|last| last.checked_sub(1)) {
+        start.extend([lower, u8::MAX]);
+    }
+    start
+}
+
 impl<R: Rows + ?Sized> View<'_, R> {
     /// `getListing`: up to `limit` entries after `start_after`; `None`: the path does not exist.
     ///
@@ -94,7 +103,9 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// Passes some of the entries that a directory had only before or after a snapshot. Returns the
     /// name to continue after; `None`: the next entry of the snapshot is near.
     ///
-    /// [`View::page`] would pass them all at once, while commands wait.
+    /// [`View::page`] would pass them all at once, while commands wait. No client may get the name, as
+    /// the directory may have been closed in its time. Nor may such names make the end of a page
+    /// depend on an invented start, so the last result is right before the next entry.
     ///
     /// # Errors
     /// AccessControl.
@@ -115,7 +126,9 @@ impl<R: Rows + ?Sized> View<'_, R> {
             };
             self.check_target(caller, resolved, Access::READ_EXECUTE)?;
             let found = self.rows_of(inode).entries(snapshot, (inode.id, after), 1)?;
-            Ok(found.ended_early_at)
+            let next = found.inodes.first().filter(|_| !after.is_empty());
+            let start = next.map(|next| right_before(&next.name));
+            Ok(found.ended_early_at.or(start.filter(|start| start.as_slice() > after)))
         })
     }
 

@@ -255,11 +255,27 @@ pub(super) async fn batched_listing(call: &mut Call<'_>, request: &[u8]) -> Call
     call.set_audit_path(&paths.join(", "));
     let paths: Vec<String> = paths.into_iter().map(path::normalize).collect::<Result<_, _>>()?;
     let limit = call.server.limits.list_page;
+    let (first, mut start) = match start_after.split_first_chunk::<4>() {
+        Some((index, name)) => (u32::from_be_bytes(*index) as usize, name.to_vec()),
+        None => (0, Vec::new()),
+    };
+    if let Some(src) = paths.get(first).filter(|src| snapshots::is_below(src)) {
+        let (caller, freshness) = (call.caller()?, Freshness::AtLeast(call.header.state_id));
+        let near = snapshots::start_of_page(call.backend(), freshness, &caller, src, start.clone());
+        match Box::pin(near).await {
+            Ok(near) => start = near,
+            Err(error) if matches!(error.kind, ErrorKind::Standby | ErrorKind::Retriable) => {
+                return Err(error.into());
+            }
+            // The response has the error of each path.
+            Err(_) => {}
+        }
+    }
     // One read for all, so that no part of the response waits in memory for the next read.
     let response = call
         .read(|view, caller| {
             let locator = need_location.then(|| FileLocator::new(call, view)).transpose()?;
-            list_several(view, caller, &paths, &start_after, limit, locator.as_ref())
+            list_several(view, caller, &paths, (first, &start[..]), limit, locator.as_ref())
         })
         .await?;
     let pages = response.listings.iter().flat_map(|page| located(&page.partial_listing));
@@ -272,25 +288,18 @@ fn list_several(
     view: &CommittedView<'_>,
     caller: &Caller,
     paths: &[String],
-    start_after: &[u8],
+    (first, mut start): (usize, &[u8]),
     limit: usize,
     locator: Option<&FileLocator<'_>>,
 ) -> Result<GetBatchedListingResponseProto, Failure> {
-    let (first, mut start) = match start_after.split_first_chunk::<4>() {
-        Some((index, name)) => (u32::from_be_bytes(*index) as usize, name),
-        None => (0, &b""[..]),
-    };
     let (mut left, mut components) = (limit, MAX_BATCH_COMPONENTS);
     let mut response = GetBatchedListingResponseProto::default();
     for (index, src) in paths.iter().enumerate().skip(first) {
         let from = Some(std::mem::take(&mut start)).filter(|name| !name.is_empty());
         let parent_idx = u32::try_from(index).unwrap_or(u32::MAX);
-        if let Ok(Some(name)) = view.pass_other_entries(caller, src, from.unwrap_or_default()) {
-            // A response without a listing would end the client's iteration.
-            let empty = BatchedDirectoryListingProto { parent_idx, ..Default::default() };
-            response.listings.push(empty);
+        if index > first && matches!(view.pass_other_entries(caller, src, b""), Ok(Some(_))) {
             response.has_more = true;
-            response.start_after = [&parent_idx.to_be_bytes()[..], &name].concat();
+            response.start_after = parent_idx.to_be_bytes().to_vec();
             break;
         }
         let page = match view.list(caller, src, from, left) {

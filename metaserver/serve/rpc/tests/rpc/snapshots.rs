@@ -7,13 +7,13 @@ use metafs_namespace::{Format, Mutation, Op};
 use metafs_rpc::Limits;
 use metafs_rpc::proto::hdfs::{
     CreateSnapshotRequestProto, CreateSnapshotResponseProto, DeleteSnapshotRequestProto,
-    GetBlockLocationsRequestProto, GetBlockLocationsResponseProto, GetContentSummaryResponseProto,
-    GetFileInfoResponseProto, GetListingRequestProto, GetListingResponseProto,
-    GetSnapshotDiffReportListingRequestProto, GetSnapshotDiffReportListingResponseProto,
-    GetSnapshotDiffReportRequestProto, GetSnapshotDiffReportResponseProto,
-    GetSnapshotListingResponseProto, GetSnapshottableDirListingResponseProto, LocatedBlockProto,
-    RenameSnapshotRequestProto, SnapshotDiffReportCursorProto, SnapshotDiffReportEntryProto,
-    Status,
+    GetBatchedListingRequestProto, GetBatchedListingResponseProto, GetBlockLocationsRequestProto,
+    GetBlockLocationsResponseProto, GetContentSummaryResponseProto, GetFileInfoResponseProto,
+    GetListingRequestProto, GetListingResponseProto, GetSnapshotDiffReportListingRequestProto,
+    GetSnapshotDiffReportListingResponseProto, GetSnapshotDiffReportRequestProto,
+    GetSnapshotDiffReportResponseProto, GetSnapshotListingResponseProto,
+    GetSnapshottableDirListingResponseProto, LocatedBlockProto, RenameSnapshotRequestProto,
+    SnapshotDiffReportCursorProto, SnapshotDiffReportEntryProto, Status,
 };
 
 use super::common::{Client, Response, Server, limits, start, start_with};
@@ -347,4 +347,25 @@ fn each_version_of_an_inline_file_keeps_its_bytes_also_at_another_server() {
     mutate(&server, Mutation::Snapshot(SnapshotOp::Delete { path: "/d".into(), name: "a".into() }));
     assert_eq!(Reader::new(&server).read(&blocks[0].0, 0, 5).unwrap(), b"first");
     assert_eq!(Reader::new(&other).read(&blocks[0].0, 0, 5), Err(Status::Error));
+}
+
+#[test]
+fn the_cursor_of_a_batched_listing_has_no_name_of_another_time() {
+    let server = start_with_root(limits());
+    mkdirs(&server, "/d/visible", 0o755);
+    take(&server, "/d", "s");
+    mutate(&server, Mutation::SetPermission { path: "/d".into(), permission: 0o711 });
+    (0..3000).for_each(|number| mkdirs(&server, &format!("/d/secret{number}"), 0o755));
+    let (mut client, mut next, mut names) =
+        (Client::new(&server, "ann"), Some(Vec::new()), Vec::new());
+    while let Some(start_after) = next {
+        let paths = vec![String::from("/d/.snapshot/s"); 2];
+        let request = GetBatchedListingRequestProto { paths, start_after, need_location: false };
+        let page: GetBatchedListingResponseProto =
+            client.call("getBatchedListing", &request).message();
+        assert!(!String::from_utf8_lossy(&page.start_after).contains("secret"));
+        names.extend(page.listings.into_iter().flat_map(|it| it.partial_listing).map(|it| it.path));
+        next = page.has_more.then_some(page.start_after);
+    }
+    assert_eq!(names, [b"visible"; 2]);
 }

@@ -45,6 +45,9 @@ pub(crate) struct Query {
     pub after_key: u64,
     /// [`Step::next`] of the step before.
     pub from: String,
+    /// The result of [`super::reader::Reader::start_of_page`], which may be a hidden name.
+    #[serde(skip)]
+    pub passed: Vec<u8>,
 }
 
 #[derive(Debug, Default, Serialize)]
@@ -64,6 +67,15 @@ pub(crate) struct Row {
 }
 
 impl Query {
+    fn is_stored_order(&self) -> bool {
+        self.sort == Sort::Name && !self.descending
+    }
+
+    /// The name after which the step starts.
+    pub fn start(&self) -> &str {
+        if self.is_stored_order() && self.after > self.from { &self.after } else { &self.from }
+    }
+
     fn key(&self, inode: &Inode, usage: Usage) -> u64 {
         MAX_KEY.min(match self.sort {
             Sort::Name => 0,
@@ -91,16 +103,12 @@ impl Query {
 
 /// Takes a step that reads about `budget` inodes.
 pub(crate) fn step(at: Scope<'_, '_>, query: &Query, budget: usize) -> Result<Step, Failure> {
-    let is_stored_order = query.sort == Sort::Name && !query.descending;
-    let start = if is_stored_order { (&query.from).max(&query.after) } else { &query.from };
-    let (filter, mut last) = (query.filter.to_lowercase(), start.clone());
+    let (filter, mut last) = (query.filter.to_lowercase(), query.start().to_owned());
+    let mut start = last.as_bytes().max(query.passed.as_slice()).to_vec();
     let (mut step, mut cost) = (Step::default(), 0);
     let depth = path::components(&at.view.real_path(at.path)?).count();
     loop {
-        if let Some(name) = at.view.pass_other_entries(at.caller, at.path, last.as_bytes())? {
-            return Ok(Step { next: Some(String::from_utf8_lossy(&name).into_owned()), ..step });
-        }
-        let page = at.view.page(at.caller, at.path, Some(last.as_bytes()), BATCH)?;
+        let page = at.view.page(at.caller, at.path, Some(&start[..]), BATCH)?;
         let page = page.ok_or_else(|| missing(at.path))?;
         for (inode, (_, name)) in page.inodes().iter().zip(page.entries()) {
             if step.read + cost >= budget {
@@ -114,12 +122,17 @@ pub(crate) fn step(at: Scope<'_, '_>, query: &Query, budget: usize) -> Result<St
             }
             step.read += 1;
             name.clone_into(&mut last);
-            if is_stored_order && step.rows.len() == LIMIT {
+            if query.is_stored_order() && step.rows.len() == LIMIT {
                 return Ok(step);
             }
         }
         if page.remaining == 0 {
             return Ok(step);
+        }
+        let pass = |after: &[u8]| at.view.pass_other_entries(at.caller, at.path, after);
+        start = pass(last.as_bytes())?.unwrap_or_else(|| last.clone().into_bytes());
+        if pass(&start)?.is_some() {
+            return Ok(Step { next: Some(last), ..step });
         }
         // Each page resolves the path again.
         cost += depth;

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use axum::response::Response;
 use metafs_auth::{Visitor, audit};
 use metafs_datanodes::Datanodes;
-use metafs_frontend::{CommittedView, groups};
+use metafs_frontend::{CommittedView, groups, snapshots};
 use metafs_load::{Gate, on_behalf};
 use metafs_namespace::Restriction::{Following, HandedOver, Importing};
 use metafs_namespace::permission::check_superuser;
-use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
+use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Settings};
 use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::time::timeout;
@@ -58,19 +58,45 @@ impl Reader {
         Self { host, catching_up: Gate::new(CATCHING_UP), turn: Gate::new(1), rest_until }
     }
 
+    async fn caller(&self, settings: &Settings, visitor: &Visitor) -> Caller {
+        groups::caller(self.host.groups(), self.host.security(), settings, &visitor.identity.user)
+            .await
+    }
+
+    /// Like [`snapshots::start_of_page`], with a turn for each query.
+    pub async fn start_of_page(
+        &self,
+        visitor: &Visitor,
+        path: &str,
+        after: &str,
+    ) -> Result<Vec<u8>, FsError> {
+        let mut after = Vec::from(after);
+        if !snapshots::is_below(path) {
+            return Ok(after);
+        }
+        let settings = self.host.settings()?;
+        let caller = self.caller(&settings, visitor).await;
+        loop {
+            let from = after.clone();
+            let next = self.scan(caller.clone(), path.into(), move |at| {
+                at.view.pass_other_entries(at.caller, at.path, &from)
+            });
+            match next.await {
+                Ok(Some(name)) => after = name,
+                Err(error) if error.kind != ErrorKind::AccessControl => return Err(error),
+                // The read itself audits a denial.
+                _ => return Ok(after),
+            }
+        }
+    }
+
     pub async fn run<T: Serialize + Send + 'static>(
         &self,
         Read { visitor, path, audit_name }: Read<'_>,
         read: impl FnOnce(Scope<'_, '_>) -> Result<T, Failure> + Send + 'static,
     ) -> Result<Response, FsError> {
         let settings = self.host.settings()?;
-        let caller = groups::caller(
-            self.host.groups(),
-            self.host.security(),
-            &settings,
-            &visitor.identity.user,
-        )
-        .await;
+        let caller = self.caller(&settings, visitor).await;
         let result = self.scan(caller, path.to_owned(), read).await;
         let is_denied = result.as_ref().is_err_and(|e| e.kind == ErrorKind::AccessControl);
         if (result.is_ok() || is_denied) && settings.audit_log && audit::enabled() {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::{diff, lists};
 use crate::files::reader::Scope;
 use crate::files::tests::Tree;
-use crate::files::{entry, findings};
+use crate::files::{entry, findings, listing};
 
 impl Tree {
     fn allow(&self, path: &str) {
@@ -154,4 +154,17 @@ fn what_only_snapshots_keep_is_in_the_totals_but_no_finding_of_small_files() {
     assert!(found.small_files.is_empty() && !found.partial, "{found:?}");
     let found = tree.read("/d/.snapshot/s", |at| findings::search(at, findings::BUDGET));
     assert_eq!(found.small_files[0].path, "/d/.snapshot/s/gone/many");
+}
+
+#[test]
+fn a_step_of_a_listing_ends_at_no_name_of_another_time() {
+    let tree = Tree::new();
+    tree.fill("/d/A", 1);
+    tree.fill("/d/Z", 1);
+    tree.allow("/d");
+    tree.snapshot("/d", "s");
+    tree.fill("/d", 3000);
+    let query = listing::Query::default();
+    let step = tree.read("/d/.snapshot/s", |at| listing::step(at, &query, listing::STEP));
+    assert_eq!(step.next.as_deref(), Some("A"));
 }

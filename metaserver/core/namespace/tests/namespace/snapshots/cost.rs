@@ -230,6 +230,12 @@ fn no_query_of_a_listing_passes_all_entries_of_other_times() {
         assert!(rows.scanned.take() < 2 * 3000);
     }
     assert_eq!(listed, old);
+    // All starts before an entry lead to the same page, however many hidden names follow them.
+    let starts = ["d5", "d998", "dz"].map(|start| {
+        let pass = |after: &Vec<u8>| view.pass_other_entries(&caller, path, after).unwrap();
+        std::iter::successors(Some(Vec::from(start)), pass).last()
+    });
+    assert!(starts.iter().all(|start| *start == starts[0]), "{starts:?}");
     let first = view.list(&caller, path, None, 1000).unwrap().unwrap();
     assert_eq!((first.entries.len(), first.remaining), (2, 1), "also without the steps");
 }
