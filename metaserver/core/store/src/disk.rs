@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use metafs_namespace::RowsError;
+use metafs_namespace::keys::table;
 use rocksdb::{DB, ErrorKind, ReadOptions, ReadTier, Snapshot};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
@@ -17,6 +18,9 @@ use crate::rows::{scan, scan_options, storage_error};
 
 /// The number of consecutive deleted or replaced rows at which a scan may give up.
 const MAX_SKIPPED: u64 = 256;
+
+/// So many bytes of a table file hold the inodes of a step of the census.
+const CENSUS_READ: usize = 256 << 10;
 
 /// A read from the kernel's page cache rarely takes so long.
 const SLOW_READ: Duration = Duration::from_micros(200);
@@ -180,6 +184,11 @@ impl<'a> StoredRows<'a> {
         let mut last: Option<Vec<u8>> = None;
         self.by_tiers(|tier| {
             let mut options = self.options(scan_options(prefix), tier);
+            // Only a census reads the inodes in order. It passes each once, and all of them.
+            if prefix == [table::INODE] {
+                options.fill_cache(false);
+                options.set_readahead_size(CENSUS_READ);
+            }
             if may_give_up {
                 options.set_max_skippable_internal_keys(MAX_SKIPPED);
             }

@@ -46,13 +46,15 @@ pub fn next_step<R: Rows + ?Sized>(
     let Some(from) = pending(&View::new(rows)?)? else { return Ok(None) };
     let (directories, mut next) = directories(rows, from, max_inodes)?;
     let mut found = BTreeMap::<u64, Differences>::new();
-    for id in directories {
+    for scanned in directories {
         if found.len() == MAX_FOUND {
-            next = Some(id);
+            next = Some(scanned.id);
             break;
         }
-        // Unlike the scan, this also reads a large ACL.
-        let Some(directory) = rows.inode(id)? else { continue };
+        // The scan lacks a large ACL. Other inodes are not read again, which would fill the cache.
+        let lacks_acl = scanned.acl.as_deref().is_some_and(<[_]>::is_empty);
+        let whole = if lacks_acl { rows.inode(scanned.id)? } else { Some(scanned.into()) };
+        let Some(directory) = whole else { continue };
         let Some(parent) = rows.inode(directory.parent)? else { continue };
         let differences = Differences::between(&parent, &directory);
         if differences != Differences::NONE {
@@ -63,18 +65,18 @@ pub fn next_step<R: Rows + ?Sized>(
     Ok(Some(SurveyStep { from, next, found: found.into_iter().collect() }))
 }
 
-/// Returns the ids of the directories among up to `limit` inodes, and that of the next inode.
+/// Returns the directories among up to `limit` inodes, and the id of the next inode.
 fn directories<R: Rows + ?Sized>(
     rows: &R,
     from: u64,
     limit: usize,
-) -> Result<(Vec<u64>, Option<u64>), RowsError> {
-    let (mut ids, mut count, mut next) = (Vec::new(), 0, Ok(None));
+) -> Result<(Vec<Inode>, Option<u64>), RowsError> {
+    let (mut found, mut count, mut next) = (Vec::new(), 0, Ok(None));
     rows.scan(&[table::INODE], Bound::Included(&keys::inode(from)), &mut |key, value| {
         match keys::decode::<Inode>(key, value) {
             Ok(inode) if count < limit => {
                 count += 1;
-                ids.extend(inode.is_directory().then_some(inode.id));
+                found.extend(inode.is_directory().then_some(inode));
                 ControlFlow::Continue(())
             }
             last => {
@@ -83,5 +85,5 @@ fn directories<R: Rows + ?Sized>(
             }
         }
     })?;
-    Ok((ids, next?))
+    Ok((found, next?))
 }

@@ -63,6 +63,17 @@ fn a_scan_that_starts_in_memory_goes_on_in_the_files() {
 }
 
 #[test]
+fn a_scan_of_all_inodes_leaves_none_in_memory() {
+    let dir = TempDir::new().unwrap();
+    let store = cold(&dir);
+    let scan = |rows: &dyn Rows| {
+        rows.scan(&[keys::table::INODE], Bound::Unbounded, &mut |_, _| ControlFlow::Continue(()))
+    };
+    store.read(scan).unwrap();
+    assert!(store.try_read(scan).is_none());
+}
+
+#[test]
 fn a_query_holds_up_no_entry_and_keeps_its_old_rows_to_itself() {
     let dir = TempDir::new().unwrap();
     let store = cold(&dir);
