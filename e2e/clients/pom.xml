@@ -114,6 +114,11 @@
           <version>3.30.2-GA</version>
         </dependency>
         <dependency>
+          <groupId>org.apache.kerby</groupId>
+          <artifactId>kerb-simplekdc</artifactId>
+          <version>2.0.3</version>
+        </dependency>
+        <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-minikdc</artifactId>
           <version>${hadoop.version}</version>

@@ -128,6 +128,7 @@ final class ClassRun implements TestExecutionListener {
     since = System.currentTimeMillis();
     method(id).ifPresent(method -> {
       current = method;
+      Hooks.method = method;
       isAborted = false;
       Nameservice.wasUsed = !Nameservice.running().isEmpty();
       log.println("=== " + method);

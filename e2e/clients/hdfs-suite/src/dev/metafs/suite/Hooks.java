@@ -1,6 +1,7 @@
 package dev.metafs.suite;
 
 import java.io.File;
+import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,14 +22,16 @@ import org.apache.hadoop.util.ExitUtil;
 /** Tells the servers what a NameNode would learn from the memory that it shares with a test. */
 public final class Hooks {
   static final Map<String, List<String>> GROUPS = new ConcurrentHashMap<>();
+  /** The name of the test that runs. */
+  static volatile String method = "";
 
   private static final int SETTLING_MS = 11_000;
   private static final List<MiniDFSCluster> CLUSTERS = new CopyOnWriteArrayList<>();
   /** The users that a class has made in its static initializer, which runs once in a JVM. */
   private static final Map<Class<?>, Map<String, String[]>> STATIC_USERS = new HashMap<>();
   private static final Properties PROPERTIES = (Properties) System.getProperties().clone();
-  /** Whether tests get a cluster only when it is old enough to repair blocks. */
-  private static volatile boolean settles;
+  /** What classes.txt says about the class that runs. */
+  private static volatile List<String> marks = List.of();
 
   private Hooks() {}
 
@@ -88,13 +91,27 @@ public final class Hooks {
   public static void started(MiniDFSCluster cluster) throws InterruptedException {
     CLUSTERS.removeIf(former -> former.getDataNodes().isEmpty());
     CLUSTERS.add(cluster);
-    if (settles && !cluster.getDataNodes().isEmpty()) {
+    if (marks.contains("settled") && !cluster.getDataNodes().isEmpty() || isMarked("settled")) {
       Thread.sleep(SETTLING_MS);
     }
   }
 
+  /** A DataNode sends the reports that it has queued between two heartbeats. */
+  public static void createdFile() throws IOException {
+    if (isMarked("reported")) {
+      for (MiniDFSCluster cluster : CLUSTERS) {
+        cluster.triggerHeartbeats();
+        cluster.triggerHeartbeats();
+      }
+    }
+  }
+
+  private static boolean isMarked(String name) {
+    return marks.stream().anyMatch((name + "=" + method)::matches);
+  }
+
   static synchronized void prepare(Plan.TestClass test) throws ClassNotFoundException {
-    settles = test.marks().contains("settled");
+    marks = test.marks();
     Class<?> type = ClassLoader.getSystemClassLoader().loadClass(Patch.HADOOP + test.path());
     for (; type != null; type = type.getSuperclass()) {
       STATIC_USERS.getOrDefault(type, Map.of()).forEach(UserGroupInformation::createUserForTesting);

@@ -17,7 +17,6 @@ import java.util.stream.Stream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.ha.HAServiceProtocol.HAServiceState;
-import org.apache.hadoop.hdfs.DFSUtil;
 import org.apache.hadoop.hdfs.DFSUtilClient;
 import org.apache.hadoop.hdfs.protocol.HdfsConstants.SafeModeAction;
 import org.apache.hadoop.hdfs.server.namenode.FSNamesystem;
@@ -61,10 +60,8 @@ final class Nameservice {
     if (DFSUtilClient.getNameServiceIds(conf).size() > 1) {
       StandIn.refuse("DataNodes of several nameservices");
     }
-    if (UserGroupInformation.isSecurityEnabled() || DFSUtil.getHttpPolicy(conf).isHttpsEnabled()) {
-      StandIn.refuse("Kerberos or TLS");
-    }
-    if (conf.getBoolean("dfs.block.access.token.enable", false)) {
+    if (conf.getBoolean("dfs.block.access.token.enable", false)
+        && !UserGroupInformation.isSecurityEnabled()) {
       StandIn.refuse("block tokens without authentication");
     }
     wasUsed = true;

@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import javassist.CannotCompileException;
 import javassist.ClassPool;
 import javassist.CtClass;
@@ -19,6 +20,7 @@ import javassist.CtNewMethod;
 import javassist.Modifier;
 import javassist.NotFoundException;
 import javassist.expr.ExprEditor;
+import javassist.expr.FieldAccess;
 import javassist.expr.MethodCall;
 
 /**
@@ -58,6 +60,7 @@ public final class Patch {
     Patch patch = new Patch();
     patch.replaceNameNode();
     patch.addHooks();
+    patch.orderDiskChecks();
     patch.shortenStarts();
     for (CtClass type : patch.changed) {
       type.writeFile(args[0]);
@@ -125,6 +128,14 @@ public final class Patch {
     hook("hdfs.DFSClient", "refreshNodes", "refreshedNodes()");
     hook("hdfs.tools.DFSAdmin", "refreshSuperUserGroupsConfiguration", "refreshedProxyUsers()");
     hook("hdfs.MiniDFSCluster", "initMiniDFSCluster", "started($0)");
+    for (CtMethod method : edit("hdfs.DFSTestUtil").getDeclaredMethods("createFile")) {
+      if (method.getParameterTypes().length == 5) {
+        method.insertAfter(OWN + "Hooks.createdFile();");
+      }
+    }
+    // Tests write their configuration of TLS beside their classes, which are in a jar here.
+    edit("security.ssl.KeyStoreTestUtil").getDeclaredMethod("getClasspathDir")
+        .setBody("return System.getProperty(\"java.io.tmpdir\");");
     edit("hdfs.protocolPB.DatanodeProtocolClientSideTranslatorPB")
         .getDeclaredMethod("createNamenode")
         .insertBefore("$2 = " + OWN + "Hooks.forHeartbeats($2);");
@@ -132,6 +143,26 @@ public final class Patch {
 
   private void hook(String type, String method, String call) throws Exception {
     edit(type).getDeclaredMethod(method).insertAfter(OWN + "Hooks." + call + ";");
+  }
+
+  /**
+   * A DataNode records the time of a disk check before it acts on the result. Tests take that time
+   * for the end of the check, so here it is recorded last.
+   */
+  private void orderDiskChecks() throws Exception {
+    CtMethod callback = Stream.of(edit("hdfs.server.datanode.DataNode").getDeclaredMethods())
+        .filter(method -> method.getName().startsWith("lambda$checkDiskErrorAsync"))
+        .findFirst()
+        .orElseThrow();
+    callback.instrument(new ExprEditor() {
+      @Override
+      public void edit(FieldAccess access) throws CannotCompileException {
+        if (access.isWriter() && access.getFieldName().equals("lastDiskErrorCheck")) {
+          access.replace("{}");
+        }
+      }
+    });
+    callback.insertAfter("lastDiskErrorCheck = " + HADOOP + "util.Time.monotonicNow();", true);
   }
 
   private void shortenStarts() throws Exception {

@@ -12,7 +12,7 @@ import java.util.TreeSet;
 
 /** The tests to run, from classes.txt, left-out.txt and the arguments. */
 final class Plan {
-  private static final Set<String> REASONS = Set.of("difference", "feature", "internals", "setup");
+  private static final Set<String> REASONS = Set.of("difference", "feature", "internals");
 
   /** A line of classes.txt. If {@code named} is empty, the whole class is wanted. */
   record TestClass(String path, List<String> marks, Set<String> named) {

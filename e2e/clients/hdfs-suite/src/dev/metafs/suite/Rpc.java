@@ -51,6 +51,7 @@ final class Rpc {
       return new DatanodeProtocolClientSideTranslatorPB(address, conf);
     }
     if (protocol == HAServiceProtocol.class) {
+      conf.set("hadoop.security.service.user.name.key", conf.get(Kerberos.PRINCIPAL, ""));
       return new HAServiceProtocolClientSideTranslatorPB(address, conf);
     }
     return NameNodeProxies.createNonHAProxy(conf, address, protocol, user, false).getProxy();

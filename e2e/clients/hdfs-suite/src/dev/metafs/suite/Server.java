@@ -62,6 +62,7 @@ final class Server {
       return;
     }
     conf = wanted;
+    Map<String, Object> security = Kerberos.logIn(conf);
     superuser = UserGroupInformation.getCurrentUser();
     ports.put("rpc", port("dfs.namenode.rpc-address"));
     ports.put("web", port("dfs.namenode.http-address"));
@@ -72,7 +73,7 @@ final class Server {
     boolean csrf = conf.getBoolean("dfs.webhdfs.rest-csrf.enabled", false);
     JSON.writeValue(configFile().toFile(), Map.of(
         "name", name, "dataDir", name, "keyFile", "key", "advertise", "localhost",
-        "listen", listen, "webhdfs", Map.of("restCsrfEnabled", csrf),
+        "listen", listen, "webhdfs", Map.of("restCsrfEnabled", csrf), "security", security,
         "raft", Map.of(
             "heartbeatMs", 125, "electionMinMs", electionMs, "electionMaxMs", electionMs * 3 / 2)));
     process = new ProcessBuilder(program("metaserver"), "--config", configFile().toString())
