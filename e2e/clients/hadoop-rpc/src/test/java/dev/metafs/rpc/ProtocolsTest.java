@@ -15,12 +15,16 @@ import java.io.OutputStream;
 import java.net.URI;
 import java.nio.file.Files;
 import java.util.Arrays;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Random;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.CreateFlag;
 import org.apache.hadoop.fs.FSDataInputStream;
+import org.apache.hadoop.fs.FileContext;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FsShell;
+import org.apache.hadoop.fs.Options;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.DistributedFileSystem;
@@ -92,6 +96,22 @@ public class ProtocolsTest {
   private void hasFirst(int length, Path path) throws IOException {
     try (FSDataInputStream in = client.open(path)) {
       assertArrayEquals(Arrays.copyOf(contents, length), in.readAllBytes());
+    }
+  }
+
+  @Test
+  public void fileContextWritesRenamesListsAndReads() throws Exception {
+    FileContext context = FileContext.getFileContext(conf);
+    Path draft = new Path(top, "draft");
+    Path target = inline("target", 0, 1, BLOCK);
+    try (OutputStream out = context.create(draft, EnumSet.of(CreateFlag.CREATE))) {
+      out.write(contents);
+    }
+    context.rename(draft, target, Options.Rename.OVERWRITE);
+    assertEquals(1, context.util().listStatus(top).length);
+    assertEquals(context.getUgi().getShortUserName(), context.getFileStatus(target).getOwner());
+    try (FSDataInputStream in = context.open(target)) {
+      assertArrayEquals(contents, in.readAllBytes());
     }
   }
 
