@@ -11,7 +11,7 @@ import org.apache.hadoop.ipc.metrics.RetryCacheMetrics;
 final class BeanAnswers {
   /** FSNamesystem has a getter with the name of each. */
   private static final List<String> ATTRIBUTES = List.of(
-      "BlockPoolId", "BlocksTotal", "CapacityRemaining", "CapacityTotal", "CapacityUsed",
+      "BlocksTotal", "CapacityRemaining", "CapacityTotal", "CapacityUsed",
       "ClusterId", "CorruptFilesCount", "CorruptReplicatedBlocks", "DeadNodes", "DecomNodes",
       "EnteringMaintenanceNodes", "ExcessBlocks", "FilesTotal", "LiveNodes", "LowRedundancyBlocks",
       "NodeUsage", "NumDeadDataNodes", "NumDecomDeadDataNodes", "NumDecomLiveDataNodes",

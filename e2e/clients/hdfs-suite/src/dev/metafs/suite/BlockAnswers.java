@@ -17,6 +17,7 @@ import org.apache.hadoop.hdfs.protocol.DatanodeInfo;
 import org.apache.hadoop.hdfs.protocol.HdfsConstants.DatanodeReportType;
 import org.apache.hadoop.hdfs.server.blockmanagement.BlockManager;
 import org.apache.hadoop.hdfs.server.blockmanagement.BlockStoragePolicySuite;
+import org.apache.hadoop.hdfs.server.protocol.DatanodeProtocol;
 
 /** Blocks and their replicas. */
 final class BlockAnswers {
@@ -27,6 +28,10 @@ final class BlockAnswers {
 
   static void register() {
     leadTo(BlockManager.class, "FSNamesystem.getBlockManager FSDirectory.getBlockManager");
+    answer("FSNamesystem.getBlockPoolId", (it, args) -> {
+      var protocol = it.server().rpc.proxy(DatanodeProtocol.class, it.server().superuser());
+      return it.server().awaitValue("the block pool", protocol::versionRequest).getBlockPoolID();
+    });
     answer("NameNodeAdapter.getStats", (it, args) -> stats(it.server()));
     answer("NameNodeAdapter.getBlockLocations", (it, args) ->
         it.client().getBlockLocations((String) args[1], (Long) args[2], (Long) args[3]));
