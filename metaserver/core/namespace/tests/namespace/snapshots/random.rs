@@ -192,8 +192,9 @@ impl Run {
         self.mutate(mutation)
     }
 
-    fn take_snapshot(&mut self) -> Option<Reply> {
-        let roots = self.fs.view().snapshottable(&self.fs.hdfs()).unwrap();
+    fn take_snapshot(&mut self, below: &str) -> Option<Reply> {
+        let mut roots = self.fs.view().snapshottable(&self.fs.hdfs()).unwrap();
+        roots.retain(|root| root.path.starts_with(below));
         let (root, name) = (self.pick(&roots)?.path, format!("s{}", self.log.len()));
         let schedule = (self.below(5) > 0).then(|| String::from("often"));
         let create = SnapshotOp::Create { path: root.clone(), name: name.clone(), schedule };
@@ -253,6 +254,16 @@ impl Run {
         }
     }
 
+    /// Lets a file, or its directory, miss a snapshot of its root.
+    fn leave_and_return(&mut self) -> Option<Reply> {
+        let file = self.existing(Some(Kind::File))?;
+        let root = ROOTS.into_iter().find(|root| file.starts_with(root))?;
+        let path = self.pick(&[file.as_str(), file.rsplit_once('/')?.0])?;
+        self.mutate(rename(path, "/away", RenameMode::NoReplace))?;
+        self.take_snapshot(root);
+        self.mutate(rename("/away", path, RenameMode::NoReplace))
+    }
+
     fn step(&mut self) -> Option<Reply> {
         let (file, number) = (self.existing(Some(Kind::File)), self.below(25));
         let mix = self.mix;
@@ -266,7 +277,10 @@ impl Run {
             0..3 => mkdirs(&join(&self.fresh()?, if number < 5 { "a/b" } else { "c" })),
             3..9 => return self.create(),
             9..12 => delete(&self.existing(None).filter(|path| path.len() > 2)?, true),
-            12..15 => return self.take_snapshot(),
+            12..15 if mix != Mix::Simple && number < 10 => {
+                return self.leave_and_return().or_else(|| self.take_snapshot("/"));
+            }
+            12..15 => return self.take_snapshot("/"),
             15..17 => return self.delete_snapshot(),
             17 => return self.apply(Op::Reap { max_inodes: 1 + number as u32 / 5 }),
             18 | 19 => return self.apply(Op::MergeSnapshots { max_rows: number as u32 }),
