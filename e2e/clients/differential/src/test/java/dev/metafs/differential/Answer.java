@@ -7,14 +7,15 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
-import java.util.TreeMap;
+import java.util.Set;
 import java.util.TreeSet;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.apache.hadoop.fs.XAttr;
 import org.apache.hadoop.fs.permission.AclEntry;
 import org.apache.hadoop.fs.permission.FsPermission;
@@ -25,22 +26,24 @@ import org.apache.hadoop.ipc.RemoteException;
 /** All fields of a result, by their paths, in a form that is equal for two clusters. */
 final class Answer {
   /** Two clusters of HDFS would differ in these too. So only their presence counts. */
-  private static final Pattern OWN =
-      Pattern.compile(
-          "fileId|blockId|generationStamp|(blockP|p)oolId|storageIDs?|locations|names|hosts"
-              + "|topologyPaths|storageReports|capacity|used|remaining|startAfter|hashCode"
-              + "|blockToken|snapshotID");
+  private static final Set<String> OWN =
+      Set.of(
+          ("fileId blockId generationStamp blockPoolId poolId storageID storageIDs locations names"
+                  + " hosts topologyPaths storageReports capacity used remaining startAfter"
+                  + " hashCode blockToken snapshotID")
+              .split(" "));
 
   /** The name of a snapshot for which the client gave none. */
   private static final Pattern TIME_AS_NAME = Pattern.compile("s\\d{8}-\\d{6}[.]\\d{3}");
 
-  private static final Pattern UNREADABLE =
-      Pattern.compile("access=READ, inode=\\W*?(/[^\"\\\\]*)");
+  private static final Map<Class<?>, List<Field>> FIELDS_OF_CLASS = new HashMap<>();
 
-  private final Map<String, String> fields = new TreeMap<>();
+  private final Map<String, String> fields = new HashMap<>();
+  /** What the test has found out about fields. It ends the line of a difference. */
+  private final Map<String, String> notes = new HashMap<>();
+
   private final NavigableMap<Long, String> calls;
-  private boolean metStickyBit;
-  private String unreadable;
+  private String message = "";
 
   /** A time is shown as the call in which it falls. This map has them by their start. */
   Answer(NavigableMap<Long, String> calls) {
@@ -55,22 +58,25 @@ final class Answer {
     return fields.getOrDefault("outcome", "").contains("Quota");
   }
 
-  /** Says why HDFS has denied a diff that metafs has answered, if the cause is a known one. */
-  String noteOnDenial(String top, Answer diff) {
-    if (metStickyBit) {
-      return " (sticky in HDFS)";
-    }
-    return deniesUnchanged(top, diff) ? " (closed but unchanged)" : "";
+  boolean isDenied() {
+    return fields.getOrDefault("outcome", "").startsWith("AccessControlException");
   }
 
-  /** Whether this denies a directory below the top, of which the other diff shows nothing. */
-  private boolean deniesUnchanged(String top, Answer diff) {
-    if (unreadable == null || top.equals(unreadable)) {
-      return false;
-    }
-    String relative = unreadable.replaceFirst("^" + Pattern.quote(top + "/"), "./");
-    Pattern shown = Pattern.compile(" " + Pattern.quote(relative) + "[/ \\]]");
-    return diff.fields.keySet().stream().noneMatch(shown.asPredicate());
+  /** The message of the error, which is not compared. */
+  String message() {
+    return message;
+  }
+
+  void note(String field, String text) {
+    notes.put(field, " (" + text + ")");
+  }
+
+  /** The entries of a diff. */
+  Set<String> entries() {
+    return fields.keySet().stream()
+        .filter(name -> name.startsWith("result["))
+        .map(name -> name.substring("result[".length(), name.length() - 1))
+        .collect(Collectors.toSet());
   }
 
   /** Whether a count of this tree is above its quota, and higher than in the other tree. */
@@ -87,22 +93,11 @@ final class Answer {
     return false;
   }
 
-  /** Whether counts of names differ only by exactly what snapshots keep below a directory. */
-  boolean addsKeptBelow(String directory, Answer other) {
-    long files = number(directory + ".summary.snapshotFileCount");
-    long directories = number(directory + ".summary.snapshotDirectoryCount");
-    for (String name : fields.keySet()) {
-      if (name.matches(".*[.]summary[.]\\w+Count")) {
-        String kind = name.substring(name.lastIndexOf('.'));
-        long kept = kind.matches("(?i).*file.*") ? files : 0;
-        kept += kind.matches("(?i).*directory.*") ? directories : 0;
-        long excess = number(name) - other.number(name);
-        if (excess != 0 && excess != kept) {
-          return false;
-        }
-      }
+  /** Notes it if a field has the count that the NameNode's trees give. */
+  void confirm(String field, long count) {
+    if (String.valueOf(count).equals(fields.get(field))) {
+      note(field, "as the trees show");
     }
-    return files + directories > 0;
   }
 
   private long number(String name) {
@@ -110,9 +105,10 @@ final class Answer {
   }
 
   void fail(Throwable error) {
-    Matcher denial = UNREADABLE.matcher(String.valueOf(error.getMessage()));
-    unreadable = denial.find() ? denial.group(1).replaceFirst("/[.]snapshot/[^/]+", "") : null;
-    metStickyBit = String.valueOf(error.getMessage()).contains("by sticky bit");
+    message = String.valueOf(error.getMessage());
+    if (message.contains("by sticky bit")) {
+      note("outcome", "sticky bit");
+    }
     String name =
         error instanceof RemoteException remote
             ? remote.getClassName()
@@ -127,10 +123,12 @@ final class Answer {
     if (value == null) {
       return;
     }
-    if (OWN.matcher(name).matches() || value instanceof DatanodeInfo) {
+    if (OWN.contains(name) || value instanceof DatanodeInfo) {
       fields.put(path, "present");
     } else if (value instanceof Long time && isTime(name) && time >= calls.firstKey()) {
       fields.put(path, calls.floorEntry(time).getValue());
+    } else if (value instanceof Number || value instanceof Boolean) {
+      fields.put(path, value.toString());
     } else if (value instanceof byte[] bytes) {
       add(path, new String(bytes, StandardCharsets.UTF_8));
     } else if (value instanceof SnapshotDiffReport report) {
@@ -202,18 +200,26 @@ final class Answer {
   }
 
   private void addFields(String path, Object value) throws IllegalAccessException {
-    for (Class<?> type = value.getClass(); type != Object.class; type = type.getSuperclass()) {
-      for (Field field : type.getDeclaredFields()) {
-        if (!Modifier.isStatic(field.getModifiers())) {
-          field.setAccessible(true);
-          add(path + "." + field.getName(), field.get(value));
-        }
-      }
+    for (Field field : FIELDS_OF_CLASS.computeIfAbsent(value.getClass(), Answer::fieldsOf)) {
+      add(path + "." + field.getName(), field.get(value));
     }
+  }
+
+  private static List<Field> fieldsOf(Class<?> lowest) {
+    List<Field> all = new ArrayList<>();
+    for (Class<?> type = lowest; type != Object.class; type = type.getSuperclass()) {
+      all.addAll(List.of(type.getDeclaredFields()));
+    }
+    all.removeIf(field -> Modifier.isStatic(field.getModifiers()));
+    all.forEach(field -> field.setAccessible(true));
+    return all;
   }
 
   /** Returns a line for each field that differs. If a call has failed, only that is compared. */
   static List<String> differences(Answer hdfs, Answer metafs) {
+    if (hdfs.fields.equals(metafs.fields)) {
+      return List.of();
+    }
     boolean failed = hdfs.hasFailed() || metafs.hasFailed();
     var names = new TreeSet<>(hdfs.fields.keySet());
     names.addAll(metafs.fields.keySet());
@@ -222,7 +228,7 @@ final class Answer {
       String expected = hdfs.fields.getOrDefault(name, failed ? "ok" : "absent");
       String actual = metafs.fields.getOrDefault(name, failed ? "ok" : "absent");
       if (!Objects.equals(expected, actual)) {
-        String cause = metafs.metStickyBit ? " (sticky bit)" : "";
+        String cause = metafs.notes.getOrDefault(name, "");
         lines.add("%s: hdfs=%.100s metafs=%.100s%s".formatted(name, expected, actual, cause));
       }
     }

@@ -21,13 +21,12 @@ record Call(String line) {
     return Character.isUpperCase(name().charAt(0));
   }
 
-  /** Where a rename can put its source. Other calls have no such paths. */
-  Stream<String> destinations() {
-    if (!name().matches("(?i)rename2?")) {
-      return Stream.empty();
-    }
-    String path = arguments().get(1).replace("destination=", "");
-    return Stream.of(path, path + arguments().get(0).replaceFirst(".*/", "/"));
+  Call asSuperuser() {
+    return new Call("hdfs" + line.substring(user().length()));
+  }
+
+  boolean isDiff() {
+    return name().matches("(?i)getSnapshotDiff.*");
   }
 
   boolean deletesSnapshot() {

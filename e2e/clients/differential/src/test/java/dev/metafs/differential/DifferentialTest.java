@@ -28,6 +28,7 @@ class DifferentialTest {
   private final Path source = Path.of(System.getProperty("differential.source"));
   private final Side metafs = new Side(new File("").getAbsoluteFile(), false);
   private final Side hdfs = new Side(new File("namenode").getAbsoluteFile(), true);
+  private final Witness witness = new Witness(hdfs);
   private final Cases cases = new Cases(source);
   private final List<Pattern> accepted =
       Cases.lines(source.resolve("differences.txt")).stream()
@@ -113,15 +114,7 @@ class DifferentialTest {
       transcript.add(call.line());
       Answer expected = hdfs.send(call);
       Answer actual = metafs.send(call);
-      boolean isDiff = call.name().matches("(?i)getSnapshotDiff.*") && !actual.hasFailed();
-      String denial = isDiff ? expected.noteOnDenial(call.arguments().get(0), actual) : "";
-      if (call.name().matches("rename2|RENAME")
-          && actual.hasExceededQuota()
-          && !expected.hasFailed()
-          && hdfs.tree(false).hasGrownPastQuota(metafs.tree(false))) {
-        denial = " (HDFS grows past a quota)";
-      }
-      compare(call.line() + denial, expected, actual);
+      compareAnswers(call, expected, actual);
       boolean changesSpace = call.changesSpaceOfSnapshots() && !actual.hasFailed();
       if (changesSpace && setup == cases.treeInSnapshot()) {
         treeNote = " (in a random tree with snapshots)";
@@ -139,7 +132,7 @@ class DifferentialTest {
         equal = compare(call.line() + " (over quota)", hdfs.tree(false), metafs.tree(false));
       } else {
         boolean harmless = expected.hasFailed() && actual.hasFailed();
-        equal = harmless || compareTrees(call, treeNote);
+        equal = harmless || compareTrees(call.line() + treeNote, false);
       }
       if (!call.onlyReads()) {
         Answer expectedEvents = hdfs.events();
@@ -157,15 +150,36 @@ class DifferentialTest {
         begin(setup);
       }
     }
-    compare("after " + calls.get(calls.size() - 1).line(), hdfs.tree(true), metafs.tree(true));
+    compareTrees("after " + calls.get(calls.size() - 1).line(), true);
   }
 
-  private boolean compareTrees(Call call, String note) throws Exception {
-    Answer expected = hdfs.tree(false);
-    Answer actual = metafs.tree(false);
-    boolean movesKept =
-        !note.isEmpty() && call.destinations().anyMatch(to -> expected.addsKeptBelow(to, actual));
-    return compare(call.line() + (movesKept ? " (moves kept names)" : "") + note, expected, actual);
+  private void compareAnswers(Call call, Answer expected, Answer actual) throws Exception {
+    if (actual.isDenied() && !expected.isDenied() && witness.confirmsDenial(call, actual)) {
+      actual.note("outcome", "closed in HDFS too");
+    }
+    if (call.name().matches("rename2|RENAME")
+        && actual.hasExceededQuota()
+        && !expected.hasFailed()
+        && hdfs.tree(false).hasGrownPastQuota(metafs.tree(false))) {
+      actual.note("outcome", "HDFS grows past a quota");
+    }
+    if (call.isDiff() && expected.isDenied() && !actual.isDenied()) {
+      compare(call.line() + " (asked again as the superuser)", expected, actual);
+      expected = hdfs.ask(call.asSuperuser());
+    }
+    if (call.isDiff() && !expected.hasFailed() && !actual.hasFailed()) {
+      witness.examineDiff(call, expected, actual);
+    }
+    compare(call.line(), expected, actual);
+  }
+
+  private boolean compareTrees(String when, boolean withContents) throws Exception {
+    Answer expected = hdfs.tree(withContents);
+    Answer actual = metafs.tree(withContents);
+    if (!hdfs.versions.isEmpty() && !Answer.differences(expected, actual).isEmpty()) {
+      witness.examineCounts(actual);
+    }
+    return compare(when, expected, actual);
   }
 
   private void begin(List<Call> setup) throws Exception {

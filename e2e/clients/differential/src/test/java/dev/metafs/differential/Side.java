@@ -46,6 +46,9 @@ final class Side {
   /** What a NameNode showed in each snapshot right after its creation, by the snapshot's id. */
   private final Map<Integer, Answer> captured = new HashMap<>();
 
+  /** The inodes of the live tree at that moment. */
+  final Map<Integer, Version> versions = new HashMap<>();
+
   private LocatedBlock lastBlock;
   private Events events;
 
@@ -97,6 +100,7 @@ final class Side {
       fs.disallowSnapshot(root);
     }
     captured.clear();
+    versions.clear();
   }
 
   /** metafs gives back the space of a deleted snapshot in the background. */
@@ -137,14 +141,20 @@ final class Side {
       Thread.onSpinWait();
     }
     calls.put(start, "call" + calls.size());
+    return ask(call);
+  }
+
+  /** Sends a call that gets no number, since the other side may not get it. */
+  Answer ask(Call call) throws Exception {
     Answer answer = new Answer(calls);
     Object result;
     try {
-      result = Diffs.asReport(dispatch(call));
+      result = dispatch(call);
     } catch (IOException | RuntimeException | InvocationTargetException error) {
       answer.fail(error instanceof InvocationTargetException ? error.getCause() : error);
       return answer;
     }
+    result = Diffs.asReport(result);
     if (result instanceof ReplicatedBlockStats) {
       result = LambdaTestUtils.eventually(120_000, 20, () -> statsAfterDeletions(call));
     }
@@ -226,9 +236,10 @@ final class Side {
         content = new Answer(calls);
         content.add(".exists", true);
         addEntries(content, path, path, withContents || isNameNode);
-      }
-      if (isNameNode) {
-        captured.put(all[i].getSnapshotID(), content);
+        if (isNameNode) {
+          captured.put(all[i].getSnapshotID(), content);
+          versions.put(all[i].getSnapshotID(), Version.read(client("hdfs").getClient()));
+        }
       }
       tree.addAll(path, withContents ? content : content.withoutContents());
     }
@@ -243,7 +254,7 @@ final class Side {
       String path = entry.getFullName(directory);
       String name = path.substring(top.length());
       tree.add(name, entry);
-      tree.add(name + ".attributes", fs.getXAttrs(new Path(path)));
+      tree.add(name + ".attributes", fs.getClient().getXAttrs(path));
       if (((org.apache.hadoop.fs.FileStatus) entry).hasAcl()) {
         tree.add(name + ".acl", server.getAclStatus(path).getEntries().toString());
       }
