@@ -19,8 +19,7 @@ final class BeanAnswers {
       "NumFilesUnderConstruction", "NumInMaintenanceDeadDataNodes",
       "NumInMaintenanceLiveDataNodes", "NumLiveDataNodes", "NumStaleDataNodes",
       "PendingReconstructionBlocks", "PendingReplicationBlocks", "Safemode", "TotalLoad",
-      "LastWrittenTransactionId", "PendingDeletionBlocks", "UnderReplicatedBlocks",
-      "VolumeFailuresTotal");
+      "LastWrittenTransactionId", "PendingDeletionBlocks", "VolumeFailuresTotal");
 
   private BeanAnswers() {}
 
@@ -36,6 +35,10 @@ final class BeanAnswers {
     read("PendingReconstructionBlocks", "BlockManager.getPendingReconstructionBlocksCount");
     read("NumLiveDataNodes", "DatanodeManager.getNumLiveDataNodes");
     read("NumDeadDataNodes", "DatanodeManager.getNumDeadDataNodes");
+    // A server counts a block until its copies are reported, and a NameNode until they are ordered.
+    answer("FSNamesystem.getUnderReplicatedBlocks", (it, args) -> Math.max(0,
+        it.server().bean("UnderReplicatedBlocks").asLong()
+            - it.server().bean("PendingReplicationBlocks").asLong()));
     leadTo(RetryCache.class, "FSNamesystem.getRetryCache");
     leadTo(RetryCacheMetrics.class, "RetryCache.getMetricsForTests");
     answer("RetryCacheMetrics.getCacheHit",

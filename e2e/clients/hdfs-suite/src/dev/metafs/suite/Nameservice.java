@@ -40,6 +40,7 @@ final class Nameservice {
   final Path dir;
   private final Map<String, Server> nameNodes = new LinkedHashMap<>();
   private final List<Server> witnesses = new ArrayList<>();
+  private Map<String, List<String>> groupsAtStop = Map.of();
 
   private Nameservice(Path dir, Collection<String> ids) {
     this.dir = dir;
@@ -99,6 +100,8 @@ final class Nameservice {
     boolean isFirst = live().isEmpty();
     if (isNew) {
       Files.writeString(Files.createDirectories(dir).resolve("key"), UUID.randomUUID().toString());
+    } else if (isFirst && !isHa() && !groupsAtStop.equals(Hooks.GROUPS)) {
+      setGroupsUnseen(server, conf);
     }
     List<Server> needed = new ArrayList<>(isNew ? nameNodes.values() : List.of(server));
     needed.addAll(witnesses);
@@ -120,6 +123,18 @@ final class Nameservice {
     }
     server.publishAddresses(conf);
     return server;
+  }
+
+  /** A user who was made during the stop may be calling already, so this start has other ports. */
+  private void setGroupsUnseen(Server server, Configuration conf) throws Exception {
+    Configuration hidden = new Configuration(conf);
+    hidden.set("dfs.namenode.rpc-address", "localhost:0");
+    hidden.set("dfs.namenode.http-address", "localhost:0");
+    server.start(hidden);
+    server.awaitPorts();
+    server.await("the root", () -> server.client().getFileInfo("/") != null);
+    set(Map.of("groups", Hooks.GROUPS));
+    server.kill();
   }
 
   private void configure(Server server, boolean isNew) throws Exception {
@@ -151,6 +166,9 @@ final class Nameservice {
   }
 
   void stop(Server server) {
+    if (server.isRunning()) {
+      groupsAtStop = Map.copyOf(Hooks.GROUPS);
+    }
     server.kill();
     if (live().isEmpty()) {
       witnesses.forEach(Server::kill);
