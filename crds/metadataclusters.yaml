@@ -3052,14 +3052,14 @@ spec:
                     maximum: 6400000
                     minimum: 1
                     type: integer
-                  maxInlineBytesPerUser:
-                    description: 'Largest number of bytes in the inline files of one owner, and in those that the snapshots of one directory keep. Default: 4 GiB. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
+                  maxEventBytesPerUser:
+                    description: Bytes that one user may add to the event log in an hour. By default, only the bytes above 2 KiB of each event count, up to a 32nd of events.maxSize and at least 1 MiB. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.
                     format: int64
                     maximum: 1125899906842624
                     minimum: 1
                     type: integer
-                  maxEventBytesPerUser:
-                    description: 'Bytes that one user''s very long paths and ACLs may add to the event log in an hour. Default: a 32nd of events.maxSize, and at least 1 MiB. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
+                  maxInlineBytesPerUser:
+                    description: 'Largest number of bytes in the inline files of one owner, and in those that the snapshots of one directory keep. Default: 4 GiB. The default only warns after an upgrade from 0.3.0, a restore, an import, or the removal of this field.'
                     format: int64
                     maximum: 1125899906842624
                     minimum: 1
@@ -3159,6 +3159,9 @@ spec:
                 maximum: 7
                 minimum: 0
                 type: integer
+              orderedSnapshotDeletion:
+                description: 'Whether a deleted snapshot stays until the older ones of its directory are deleted (dfs.namenode.snapshot.deletion.ordered). Default: false. A change restarts nothing.'
+                type: boolean
               paused:
                 default: false
                 description: Pauses the operator for this cluster. While true, it restarts no pod, changes no membership and repairs nothing. The servers keep serving, and the status stays up to date.
