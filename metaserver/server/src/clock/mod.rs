@@ -232,11 +232,13 @@ impl Default for Clock {
 
 impl Clock {
     fn read(&self) -> Reading {
+        // In the other order, a pause between the two would put the cluster time into the future.
+        let wall_ms = now_ms();
         let boot = clock_gettime(ClockId::Boottime);
         let boot_ms = boot.tv_sec.saturating_mul(1000).saturating_add(boot.tv_nsec / 1_000_000);
         let [wall, elapsed] = &self.test_offsets_ms;
         Reading {
-            wall_ms: now_ms().saturating_add(wall.load(Ordering::Relaxed)),
+            wall_ms: wall_ms.saturating_add(wall.load(Ordering::Relaxed)),
             elapsed_ms: boot_ms + elapsed.load(Ordering::Relaxed),
         }
     }
