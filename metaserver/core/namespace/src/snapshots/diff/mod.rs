@@ -90,8 +90,10 @@ impl<R: Rows + ?Sized> View<'_, R> {
                 return Err(FsError::new(ErrorKind::AccessControl, message).into());
             }
             self.check_target(caller, resolved, Access::READ)?;
-            let id = resolved.directory()?.id;
             let found = resolved.inodes.iter().position(|inode| inode.is_snapshottable());
+            // HDFS looks for the root from the parent, before it notices that the path is missing.
+            let is_outside = found.is_none() && resolved.parent().is_some();
+            let id = if is_outside { 0 } else { resolved.directory()?.id };
             let Some(at) = found.filter(|_| id != 0) else {
                 let message =
                     format!("The path {path} is neither snapshottable nor under a snapshot root!");
