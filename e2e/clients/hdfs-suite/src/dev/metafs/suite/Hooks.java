@@ -97,7 +97,7 @@ public final class Hooks {
   }
 
   /** A DataNode sends the reports that it has queued between two heartbeats. */
-  public static void createdFile() throws IOException {
+  public static void closedFile() throws IOException {
     if (isMarked("reported")) {
       for (MiniDFSCluster cluster : CLUSTERS) {
         cluster.triggerHeartbeats();
@@ -132,6 +132,7 @@ public final class Hooks {
         .forEach(Thread::interrupt);
     GROUPS.clear();
     UserGroupInformation.reset();
+    UserGroupInformation.setShouldRenewImmediatelyForTests(false);
     Groups.reset();
     StaticMapping.resetMap();
     ExitUtil.resetFirstExitException();

@@ -21,7 +21,10 @@ final class Kerberos {
       return Map.of();
     }
     UserGroupInformation.setConfiguration(conf);
-    SecurityUtil.login(conf, KEYTAB, PRINCIPAL, "localhost");
+    // Hadoop's client renews the tickets of only the last login, so all servers share one.
+    if (!UserGroupInformation.isLoginKeytabBased()) {
+      SecurityUtil.login(conf, KEYTAB, PRINCIPAL, "localhost");
+    }
     return Map.of("kerberos", Map.of(
         "keytab", conf.get(KEYTAB),
         "principal", conf.get(PRINCIPAL),

@@ -128,11 +128,7 @@ public final class Patch {
     hook("hdfs.DFSClient", "refreshNodes", "refreshedNodes()");
     hook("hdfs.tools.DFSAdmin", "refreshSuperUserGroupsConfiguration", "refreshedProxyUsers()");
     hook("hdfs.MiniDFSCluster", "initMiniDFSCluster", "started($0)");
-    for (CtMethod method : edit("hdfs.DFSTestUtil").getDeclaredMethods("createFile")) {
-      if (method.getParameterTypes().length == 5) {
-        method.insertAfter(OWN + "Hooks.createdFile();");
-      }
-    }
+    hook("hdfs.DFSOutputStream", "close", "closedFile()");
     // Tests write their configuration of TLS beside their classes, which are in a jar here.
     edit("security.ssl.KeyStoreTestUtil").getDeclaredMethod("getClasspathDir")
         .setBody("return System.getProperty(\"java.io.tmpdir\");");
