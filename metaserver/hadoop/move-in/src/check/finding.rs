@@ -18,6 +18,8 @@ pub struct Finding {
     pub count: u64,
     /// Some or all of them.
     pub examples: Vec<String>,
+    /// Whether it is an obstacle that a person can accept by its code.
+    pub acceptable: bool,
 }
 
 impl Finding {
@@ -32,6 +34,7 @@ impl Finding {
             remedy: remedy.into(),
             count: 0,
             examples: Vec::new(),
+            acceptable: false,
         }
     }
 
@@ -78,6 +81,11 @@ pub struct Findings {
 impl Findings {
     pub(super) fn stop(&mut self, finding: Finding) {
         add(&mut self.obstacles, finding);
+    }
+
+    /// For what would lock users out or let others in. `--accept CODE` accepts it.
+    pub(super) fn stop_unless_accepted(&mut self, finding: Finding) {
+        self.stop(Finding { acceptable: true, ..finding });
     }
 
     pub(super) fn warn(&mut self, finding: Finding) {
