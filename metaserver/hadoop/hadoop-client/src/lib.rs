@@ -5,6 +5,7 @@
 //!
 //! - [`transfer`]: reads and writes blocks, with the data transfer protocol.
 //! - [`rpc`]: the client of Hadoop RPC.
+//! - [`http`]: reads from the web servers of NameNodes and JournalNodes.
 //! - [`visible_length`]: asks a DataNode how much of a block its writer has flushed.
 //! - [`token`]: signs and verifies block tokens. Pure.
 //! - [`credentials`]: the names and passwords of a handshake. Pure.
@@ -13,6 +14,7 @@
 pub mod block_digest;
 pub mod checksum;
 pub mod credentials;
+pub mod http;
 pub mod rpc;
 #[cfg(test)]
 mod tests;

@@ -5,6 +5,7 @@
 //!
 //! - [`Acceptor`]: checks the tickets of clients against a keytab, for RPC and for SPNEGO.
 //! - [`Context`]: the session with one peer, which signs and encrypts messages.
+//! - [`Identity`]: gets the tickets of a client.
 //! - [`keytab`]: lists the principals of a keytab.
 //! - `binding`: the calls of the library. It has all unsafe code of metafs.
 
@@ -16,5 +17,5 @@ pub mod keytab;
 mod keytab_copy;
 
 pub use acceptor::{Acceptor, AcceptorConfig, Lockout};
-pub use binding::{Accepted, Context, use_config};
+pub use binding::{Accepted, Context, Identity, use_config};
 pub use error::{Error, ErrorKind};

@@ -2,6 +2,7 @@
 
 mod check;
 mod follow;
+mod hdfs_access;
 mod import;
 mod rehearse;
 mod seal;

@@ -44,10 +44,13 @@ impl Context {
     ///
     /// This blocks while it calls the KDC. The service sends no token back.
     pub fn initiate(keytab: &Path, client: &str, service: &str) -> Result<(Self, Vec<u8>), Error> {
-        let (client, service) = (Credentials::of_client(keytab, client)?, Name::import(service)?);
+        Self::start(&Credentials::of_client(keytab, client)?, &Name::import(service)?)
+    }
+
+    pub(super) fn start(client: &Credentials, service: &Name) -> Result<(Self, Vec<u8>), Error> {
         let (mut context, mut token) = (Self(null_mut()), Output::default());
         let (from, new, to, out) = (client.handle, &mut context.0, service.0, &mut token);
-        // SAFETY: The handles are valid. The new context refers to neither.
+        // SAFETY: The handles are valid, or null for the default. The new context refers to neither.
         call(|gss, minor| unsafe {
             let (init, flags) = (gss.gss_init_sec_context, CLIENT_FLAGS);
             init(minor, from, new, to, &KERBEROS, flags, 0, None, None, None, out, None, None)

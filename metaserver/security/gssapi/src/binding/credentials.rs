@@ -52,6 +52,11 @@ impl Credentials {
         Ok(credentials)
     }
 
+    /// The library then uses the ticket cache of the process, or its default client keytab.
+    pub(super) fn of_process() -> Self {
+        Self { handle: null_mut(), tickets: None }
+    }
+
     /// Logs in at the KDC.
     pub(super) fn of_client(keytab: &Path, principal: &str) -> Result<Self, Error> {
         static LOGINS: AtomicU64 = AtomicU64::new(0);

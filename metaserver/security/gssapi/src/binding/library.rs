@@ -69,6 +69,8 @@ pub(super) const KERBEROS: Oid = Oid::new(b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02
 pub(super) const SPNEGO: Oid = Oid::new(b"\x2b\x06\x01\x05\x05\x02");
 /// 1.2.840.113554.1.2.2.1. A name of this type causes no lookup in the DNS.
 const PRINCIPAL_NAME: Oid = Oid::new(b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01");
+/// 1.2.840.113554.1.2.1.4. `krb5.conf` decides on the realm, and on lookups in the DNS.
+const SERVICE_AT_HOST: Oid = Oid::new(b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x01\x04");
 
 /// Declares the functions. Each one of GSSAPI takes the minor status first.
 macro_rules! functions {
@@ -224,11 +226,17 @@ impl Name {
     }
 
     pub(super) fn import(principal: &str) -> Result<Self, Error> {
-        let (mut name, text) = (Self::none(), Buffer::new(principal.as_bytes()));
+        Self::of_type(principal, &PRINCIPAL_NAME)
+    }
+
+    pub(super) fn of_service(service: &str, host: &str) -> Result<Self, Error> {
+        Self::of_type(&format!("{service}@{host}"), &SERVICE_AT_HOST)
+    }
+
+    fn of_type(text: &str, kind: &Oid) -> Result<Self, Error> {
+        let (mut name, text) = (Self::none(), Buffer::new(text.as_bytes()));
         // SAFETY: The library copies the text and the type.
-        call(|gss, minor| unsafe {
-            (gss.gss_import_name)(minor, &text, &PRINCIPAL_NAME, &mut name.0)
-        })?;
+        call(|gss, minor| unsafe { (gss.gss_import_name)(minor, &text, kind, &mut name.0) })?;
         Ok(name)
     }
 

@@ -4,8 +4,10 @@
 
 mod context;
 mod credentials;
+mod identity;
 mod library;
 
 pub use context::{Accepted, Context};
 pub(crate) use credentials::{Credentials, Mechanisms};
+pub use identity::Identity;
 pub use library::use_config;

@@ -1,0 +1,49 @@
+//! Why a request has failed.
+
+use std::fmt::Display;
+use std::time::Duration;
+
+use reqwest::{StatusCode, Url};
+
+/// Maximum characters of a daemon's explanation.
+const MAX_EXPLANATION: usize = 300;
+
+/// The message names the address and the cause, and contains no ticket or cookie.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct Error {
+    /// The status with which the daemon has refused the request.
+    pub status: Option<u16>,
+    pub message: String,
+}
+
+impl Error {
+    pub(super) fn new(subject: impl Display, problem: impl Display) -> Self {
+        Self { status: None, message: format!("{subject}: {problem}") }
+    }
+
+    pub(super) fn caused(subject: impl Display, mut error: &dyn std::error::Error) -> Self {
+        while let Some(cause) = error.source() {
+            error = cause;
+        }
+        Self::new(subject, error)
+    }
+
+    pub(super) fn late(url: &Url, limit: Duration) -> Self {
+        Self::new(url, format!("no answer within {limit:?}"))
+    }
+
+    /// Jetty explains an error in the title of `page`.
+    pub(super) fn refused(url: &Url, status: StatusCode, page: &[u8]) -> Self {
+        let page = String::from_utf8_lossy(page);
+        let start = format!("<title>Error {} ", status.as_u16());
+        let problem = match page.split_once(&start) {
+            Some((_, title)) => {
+                let line = title.chars().take_while(|c| *c != '<' && !c.is_control());
+                format!("{status}: {}", String::from_iter(line.take(MAX_EXPLANATION)))
+            }
+            None => status.to_string(),
+        };
+        Self { status: Some(status.as_u16()), ..Self::new(url, problem) }
+    }
+}

@@ -1,0 +1,165 @@
+//! Reads from the web servers of Hadoop's daemons, with TLS and SPNEGO.
+//!
+//! It sends only GET, uses no proxy and follows no redirect, so a ticket reaches only the host that
+//! the caller names. Each wait has a time limit, and each body a limit of its size.
+
+mod body;
+mod error;
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use parking_lot::Mutex;
+use reqwest::header::{AUTHORIZATION, COOKIE};
+use reqwest::{Certificate, RequestBuilder, Response, StatusCode};
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+
+pub use body::Body;
+pub use error::Error;
+pub use metafs_gssapi::Identity;
+pub use reqwest::Url;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Limit of a page that explains an error, bytes.
+const MAX_ERROR_PAGE: u64 = 64 << 10;
+
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The authorities of the daemons, in PEM. The default is those of the system.
+    pub ca_file: Option<PathBuf>,
+    /// It is used only if a daemon asks for Kerberos.
+    pub identity: Identity,
+    /// The name for a daemon without Kerberos that refuses anonymous requests.
+    pub user: Option<String>,
+    /// The longest wait for a ticket, for an answer, and for each further part of its body.
+    pub timeout: Duration,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        let timeout = Duration::from_secs(60);
+        Self { ca_file: None, identity: Identity::default(), user: None, timeout }
+    }
+}
+
+/// Clones share their connections and sessions.
+#[derive(Clone)]
+pub struct Client {
+    http: reqwest::Client,
+    options: Options,
+    /// The cookie of each daemon, so that not every request calls the KDC.
+    sessions: Arc<Mutex<HashMap<String, String>>>,
+}
+
+impl Client {
+    pub fn new(options: Options) -> Result<Self, Error> {
+        let mut builder = reqwest::Client::builder()
+            .tls_built_in_root_certs(options.ca_file.is_none())
+            .no_proxy()
+            .redirect(reqwest::redirect::Policy::none())
+            .connect_timeout(CONNECT_TIMEOUT);
+        if let Some(file) = &options.ca_file {
+            let pem = std::fs::read(file).map_err(|error| Error::caused(file.display(), &error))?;
+            let roots = Certificate::from_pem_bundle(&pem).unwrap_or_default();
+            if roots.is_empty() {
+                return Err(Error::new(file.display(), "the file contains no certificate in PEM"));
+            }
+            builder = roots.into_iter().fold(builder, |b, root| b.add_root_certificate(root));
+        }
+        let http = builder.build().map_err(|error| Error::caused("cannot use TLS", &error))?;
+        Ok(Self { http, options, sessions: Arc::default() })
+    }
+
+    /// Returns a whole answer of at most `limit` bytes.
+    pub async fn text(&self, url: &str, limit: u64) -> Result<String, Error> {
+        let bytes = self.get(url, limit).await?.bytes().await?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// Starts to read an answer of at most `limit` bytes. Each status but 200 is an error.
+    pub async fn get(&self, url: &str, limit: u64) -> Result<Body, Error> {
+        let url = parse(url)?;
+        let daemon = url.origin().ascii_serialization();
+        let mut request = self.http.get(url.clone());
+        let session = self.sessions.lock().get(&daemon).cloned();
+        if let Some(cookie) = session {
+            request = request.header(COOKIE, cookie);
+        }
+        let mut response = self.send(&url, request).await?;
+        if response.status() == StatusCode::UNAUTHORIZED {
+            let kerberos = values(&response, "www-authenticate")
+                .any(|scheme| scheme.to_ascii_lowercase().starts_with("negotiate"));
+            let again = self.http.get(url.clone());
+            if kerberos {
+                let ticket = format!("Negotiate {}", STANDARD.encode(self.ticket(&url).await?));
+                response = self.send(&url, again.header(AUTHORIZATION, ticket)).await?;
+            } else if let Some(user) = &self.options.user {
+                response = self.send(&url, again.query(&[("user.name", user)])).await?;
+            }
+        }
+        let status = response.status();
+        if status != StatusCode::OK {
+            if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
+                self.sessions.lock().remove(&daemon);
+            }
+            let page = Body::new(url.clone(), response, MAX_ERROR_PAGE, self.options.timeout);
+            return Err(Error::refused(&url, status, &page.bytes().await.unwrap_or_default()));
+        }
+        if let Some(cookie) = session_of(&response) {
+            self.sessions.lock().insert(daemon, cookie);
+        }
+        Ok(Body::new(url, response, limit, self.options.timeout))
+    }
+
+    async fn send(&self, url: &Url, request: RequestBuilder) -> Result<Response, Error> {
+        timeout(self.options.timeout, request.send())
+            .await
+            .map_err(|_| Error::late(url, self.options.timeout))?
+            .map_err(|error| Error::caused(url, &error.without_url()))
+    }
+
+    async fn ticket(&self, url: &Url) -> Result<Vec<u8>, Error> {
+        let identity = self.options.identity.clone();
+        let host = url.host_str().unwrap_or_default().to_owned();
+        let (sender, receiver) = oneshot::channel();
+        // A blocking task of the runtime would delay the exit while a KDC is silent.
+        std::thread::Builder::new()
+            .spawn(move || drop(sender.send(identity.initiate_at("HTTP", &host))))
+            .map_err(|error| Error::caused(url, &error))?;
+        let cause = match timeout(self.options.timeout, receiver).await {
+            Ok(Ok(Ok((_, ticket)))) => return Ok(ticket),
+            Ok(Ok(Err(error))) => error.message,
+            _ => "the KDC does not answer".to_owned(),
+        };
+        let problem =
+            format!("cannot get a Kerberos ticket (run kinit, or pass a keytab): {cause}");
+        Err(Error { status: Some(401), ..Error::new(url, problem) })
+    }
+}
+
+/// Checks an address. The errors do not repeat it, because it may contain a password.
+pub fn parse(url: &str) -> Result<Url, Error> {
+    const INVALID: &str = "invalid address";
+    let url = Url::parse(url).map_err(|error| Error::caused(INVALID, &error))?;
+    if !["http", "https"].contains(&url.scheme()) {
+        return Err(Error::new(INVALID, "that of a web server starts with http:// or https://"));
+    }
+    if !url.username().is_empty() || url.password().is_some() {
+        return Err(Error::new(INVALID, "it must not contain a user or a password"));
+    }
+    Ok(url)
+}
+
+fn values<'a>(response: &'a Response, header: &str) -> impl Iterator<Item = &'a str> + use<'a> {
+    response.headers().get_all(header).into_iter().filter_map(|value| value.to_str().ok())
+}
+
+fn session_of(response: &Response) -> Option<String> {
+    let cookie = values(response, "set-cookie").find(|text| text.starts_with("hadoop.auth="))?;
+    cookie.split(';').next().map(str::to_owned)
+}
