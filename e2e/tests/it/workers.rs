@@ -73,6 +73,22 @@ async fn a_worker_needs_the_cluster_key_and_takes_only_jobs_of_its_cluster() {
 }
 
 #[tokio::test]
+async fn a_worker_of_an_open_cluster_checks_block_tokens_if_the_leader_has_them() {
+    let options = Options { servers: 1, spares: 1, ..Options::default() };
+    with_cluster(options, TIMEOUT * 2, async |cluster| {
+        let server = cluster.server_mut(0);
+        server.kill().await?;
+        server.configure("security: {blockTokens: {enabled: true}}")?;
+        server.start()?;
+        let worker = cluster.take_spare().context("there is no spare")?;
+        let process = start(cluster, &worker)?;
+        await_error(&worker, "The block token is not valid").await?;
+        process.kill().await
+    })
+    .await;
+}
+
+#[tokio::test]
 #[ignore = "needs a KDC"]
 async fn a_running_worker_follows_the_security_of_the_leader() {
     let more = "dataTransferProtection: []".into();

@@ -29,6 +29,9 @@ pub struct Authentication {
     pub rpc_tickets_fail: bool,
     /// The KDC has proven that new tickets for SPNEGO fail at this server.
     pub http_tickets_fail: bool,
+    /// It has block tokens, although it does not authenticate.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_block_tokens: bool,
 }
 
 impl Authentication {
@@ -43,6 +46,7 @@ impl Authentication {
             (true, true) => "kerberos+serviceAccounts",
             (true, false) => "kerberos",
             (false, true) => "serviceAccounts",
+            (false, false) if self.only_block_tokens => "blockTokens",
             (false, false) => "none",
         }
     }

@@ -1,4 +1,4 @@
-//! Hadoop's properties for a cluster whose clients must authenticate.
+//! Hadoop's properties for a cluster whose clients must authenticate, or need block tokens.
 
 use crate::site::{Line, property};
 

@@ -122,7 +122,7 @@ fn with_locations(block: Block, locations: Vec<Location>) -> BlockWithLocationsP
 /// Returns the keys with which the Balancer makes its tokens, or that block tokens are off.
 async fn block_keys(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
-    if call.backend().security().is_on() {
+    if call.backend().security().has_block_tokens() {
         // Another server may have old keys, or old settings about who is a superuser.
         call.read_active(|_, _| Ok(())).await?;
     }

@@ -269,7 +269,7 @@ async fn credentials(
     let needed =
         admin.server.node().map(|node| node.view(|view| Keyring::needs_resealing(&key, view)));
     let resealing =
-        admin.server.config().security.authenticates() && !matches!(needed, Some(Ok(Ok(false))));
+        admin.server.config().security.has_block_tokens() && !matches!(needed, Some(Ok(Ok(false))));
     let own = admin.server.member_authentication().own(&admin.server.config().security);
     Ok(axum::Json(Credentials {
         keys: key.fingerprints(),

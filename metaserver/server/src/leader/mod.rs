@@ -59,7 +59,7 @@ pub(crate) fn start_healing(server: &Arc<ServerState>, node: &Arc<Replica>, task
     spawn(tasks, &member, healing::Healing::default);
 }
 
-/// Starts the tasks that act like a frontend. That for tokens runs if the frontends authenticate.
+/// Starts the tasks that act like a frontend. That for tokens runs if the frontends issue any.
 pub(crate) fn start_with_backend(
     server: &Arc<ServerState>,
     node: &Arc<Replica>,
@@ -68,7 +68,7 @@ pub(crate) fn start_with_backend(
 ) {
     let (member, own) = (Member { server: server.clone(), node: node.clone() }, backend.clone());
     spawn(tasks, &member, move || inline_files::InlineFiles::new(own.clone()));
-    if backend.security().is_on() {
+    if backend.security().has_block_tokens() {
         spawn(tasks, &member, move || token_housekeeping::Tokens(backend.clone()));
     }
 }

@@ -53,7 +53,7 @@ impl Checks {
         loop {
             tokio::time::sleep(PAUSE).await;
             let _ = self.check_files(false).await;
-            if !security.is_on() {
+            if !security.has_block_tokens() {
                 continue;
             }
             let problems = self.server.security_problems();

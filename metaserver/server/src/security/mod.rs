@@ -72,7 +72,7 @@ pub(crate) async fn start(
         keyring: Keyring::new(key),
         ..policies(config)
     });
-    if config.authenticates() || config.tls.is_some() {
+    if config.has_block_tokens() || config.tls.is_some() {
         tasks.spawn("the check of the credentials", checks.watch(security.clone()));
     }
     if config.authenticates() && config.tls.is_none() {
@@ -100,6 +100,7 @@ fn policies(config: &SecurityConfig) -> Security {
             key_interval: seconds(config.tokens.key_interval_seconds),
             max_per_user: config.tokens.max_per_user,
         },
+        always_block_tokens: config.block_tokens.enabled,
         block_tokens: BlockTokenPolicy {
             lifetime: seconds(config.block_tokens.lifetime_seconds),
             key_interval: seconds(config.block_tokens.key_interval_seconds),

@@ -64,7 +64,7 @@ async fn gather(raft: &RaftBackend) -> Result<ClientConfig, FsError> {
         is_outside: false,
         auto_msync_period_ms: -1,
         datanodes: has_pool.then(|| count(backend.datanodes())),
-        authentication: security.is_on().then(|| Authentication {
+        authentication: security.has_block_tokens().then(|| Authentication {
             rpc_protection,
             data_transfer_protection: Some(data).filter(|list| !list.is_empty()),
             encrypts_data_transfer: security.encrypt_data_transfer,

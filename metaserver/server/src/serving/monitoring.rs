@@ -56,7 +56,7 @@ impl Source for Monitored {
         if security.kerberos.is_some() {
             all.push(("hadoop.security.authentication", "kerberos".to_owned()));
         }
-        if security.is_on() {
+        if security.has_block_tokens() {
             let [rpc, data] = [&security.protection, &security.data_transfer_protection]
                 .map(|list| Vec::from_iter(list.iter().map(|each| each.name())).join(","));
             all.extend([

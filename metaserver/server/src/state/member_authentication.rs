@@ -32,6 +32,7 @@ impl MemberAuthentication {
             service_accounts: config.service_accounts.is_some(),
             rpc_tickets_fail: lockout == Some(Lockout::Rpc),
             http_tickets_fail: lockout == Some(Lockout::Http),
+            only_block_tokens: config.has_block_tokens() && !config.authenticates(),
         }
     }
 
@@ -47,7 +48,7 @@ impl MemberAuthentication {
 
     /// Why this server answers no client; `None` if it does.
     pub(crate) fn closed_reason(&self) -> Option<&'static str> {
-        self.refuses_clients.load(Relaxed).then_some(NOT_AUTHENTICATING)
+        self.refuses_clients.load(Relaxed).then(|| self.read(Comparison::reason_to_refuse))
     }
 }
 
@@ -72,7 +73,7 @@ pub(crate) struct Member {
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
     pub(crate) own: Authentication,
-    /// The namespace has keys for tokens, so the cluster has required authentication at some time.
+    /// The namespace has keys for tokens, so the cluster may require authentication.
     pub(crate) was_secure: bool,
     pub(crate) leader: Option<u64>,
     pub(crate) members: BTreeMap<u64, Member>,
@@ -104,12 +105,28 @@ impl Comparison {
                 || self.most_voters_authenticate())
     }
 
+    fn reason_to_refuse(&self) -> &'static str {
+        match self.own.only_block_tokens && !self.members.values().any(Member::authenticates) {
+            true => "This server answers no client until it has reached most voters",
+            false => NOT_AUTHENTICATING,
+        }
+    }
+
     /// Greater: the member would be a better leader for clients than this server.
     pub(crate) fn fitness_of(&self, id: u64) -> Ordering {
         let is_secure = !self.own.is_open() || self.most_voters_authenticate();
+        // DataNodes do not register with a server that disagrees about block tokens.
+        let has_tokens =
+            self.most_voters(|voter| voter.authentication.is_some_and(|of| of.only_block_tokens));
         let faults = |of: Authentication| {
             let lacks_kerberos = self.own.kerberos && !of.kerberos;
-            (is_secure && of.is_open(), lacks_kerberos || of.rpc_tickets_fail, of.http_tickets_fail)
+            let lacks_tokens = has_tokens && of.is_open() && !of.only_block_tokens;
+            (
+                is_secure && of.is_open(),
+                lacks_tokens,
+                lacks_kerberos || of.rpc_tickets_fail,
+                of.http_tickets_fail,
+            )
         };
         let other = self.members.get(&id).and_then(|member| member.authentication);
         other.map_or(Ordering::Equal, |other| faults(self.own).cmp(&faults(other)))
@@ -136,7 +153,7 @@ impl Comparison {
         (parts.len() > 1).then(|| {
             format!(
                 "the authentication of the members differs ({}): restart them with the same \
-                 security.kerberos and security.serviceAccounts",
+                 security.kerberos, security.serviceAccounts and security.blockTokens",
                 parts.join("; ")
             )
         })
@@ -148,12 +165,13 @@ mod tests {
     use super::*;
 
     /// A letter for each voter, this server first: open, Kerberos, with a wrong key for RPC or for
-    /// HTTP, or unknown. The leader has a capital.
+    /// HTTP, with only block tokens, or unknown. The leader has a capital.
     fn of(letters: &str) -> Comparison {
         let member = |(id, letter): (u64, char)| {
             let letter = letter.to_ascii_lowercase();
             let authentication = (letter != 'u').then_some(Authentication {
-                kerberos: letter != 'o',
+                kerberos: !matches!(letter, 'o' | 'b'),
+                only_block_tokens: letter == 'b',
                 service_accounts: false,
                 rpc_tickets_fail: letter == 'r',
                 http_tickets_fail: letter == 'h',
@@ -177,7 +195,7 @@ mod tests {
 
     #[test]
     fn an_open_member_refuses_clients_if_the_leader_or_most_voters_authenticate() {
-        for letters in ["oKk", "Okk", "oKo", "oK", "okk"] {
+        for letters in ["oKk", "Okk", "oKo", "oK", "okk", "bKk"] {
             assert!(of(letters).refuses_clients(), "{letters}");
         }
         for letters in ["O", "Ook", "oOk", "Ok", "oUu", "kOo", "Kko"] {
@@ -199,10 +217,10 @@ mod tests {
 
     #[test]
     fn the_leadership_moves_only_to_a_member_that_serves_clients_better() {
-        for letters in ["Okk", "Rrk", "Rhh", "Hhk"] {
+        for letters in ["Okk", "Rrk", "Rhh", "Hhk", "Obb"] {
             assert!(of(letters).has_fitter_voter(), "{letters}");
         }
-        for letters in ["Ook", "Koo", "Rrr", "Roo", "Hhr", "Ruu", "Kkk"] {
+        for letters in ["Ook", "Koo", "Rrr", "Roo", "Hhr", "Ruu", "Kkk", "Oob", "Bbo"] {
             assert!(!of(letters).has_fitter_voter(), "{letters}");
         }
     }
@@ -210,6 +228,7 @@ mod tests {
     #[test]
     fn the_problem_names_the_members_while_they_run() {
         assert_eq!(["Ooo", "Kru"].map(|letters| of(letters).problem()), [None, None]);
+        assert!(of("Bob").problem().unwrap().contains("(blockTokens on m0, m2; none on m1)"));
         let mut mixed = of("Kok");
         assert!(mixed.problem().unwrap().contains("(none on m1; kerberos on m0, m2)"));
         mixed.members.get_mut(&1).unwrap().is_silent = true;

@@ -109,11 +109,21 @@ impl Section<'_> {
         for (field, is_set) in [
             ("protection", security.protection != [Protection::Authentication]),
             ("dataTransferProtection", !security.data_transfer_protection.is_empty()),
-            ("encryptDataTransfer", security.encrypt_data_transfer),
         ] {
             let reason = "needs security.kerberos or security.serviceAccounts";
             self.require(!is_set || security.authenticates(), field, reason)?;
         }
+        self.require(
+            !security.encrypt_data_transfer || security.has_block_tokens(),
+            "encryptDataTransfer",
+            "needs security.kerberos or security.serviceAccounts, or security.blockTokens.enabled",
+        )?;
+        let field = "blockTokens.enabled";
+        self.require(
+            !self.has(field) || security.block_tokens.enabled == security.has_block_tokens(),
+            field,
+            "cannot be false with security.kerberos or security.serviceAccounts",
+        )?;
         self.require(
             security.allow_signed_admin_calls
                 || security.tls.as_ref().is_some_and(|tls| tls.mode == TlsMode::Require),

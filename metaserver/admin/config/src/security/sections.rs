@@ -53,6 +53,11 @@ impl SecurityConfig {
     pub fn authenticates(&self) -> bool {
         self.kerberos.is_some() || self.service_accounts.is_some()
     }
+
+    /// Whether a client needs a token for each block.
+    pub fn has_block_tokens(&self) -> bool {
+        self.block_tokens.enabled || self.authenticates()
+    }
 }
 
 /// What SASL does for a connection. Each value includes the ones before it.
@@ -180,6 +185,8 @@ impl Default for TokensConfig {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct BlockTokensConfig {
+    /// Turns them on for a server that does not authenticate (`dfs.block.access.token.enable`).
+    pub enabled: bool,
     pub lifetime_seconds: u32,
     /// The age at which the leader replaces the key.
     pub key_interval_seconds: u32,
@@ -187,7 +194,7 @@ pub struct BlockTokensConfig {
 
 impl Default for BlockTokensConfig {
     fn default() -> Self {
-        Self { lifetime_seconds: 10 * HOUR, key_interval_seconds: 10 * HOUR }
+        Self { enabled: false, lifetime_seconds: 10 * HOUR, key_interval_seconds: 10 * HOUR }
     }
 }
 

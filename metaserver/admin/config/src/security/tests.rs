@@ -44,6 +44,14 @@ fn service_accounts_bring_a_port_for_datanodes_and_encrypt_data() {
 }
 
 #[test]
+fn an_open_server_has_block_tokens_only_on_request() {
+    assert!(!parse("blockTokens: {lifetimeSeconds: 60}").unwrap().security.has_block_tokens());
+    let config = parse("blockTokens: {enabled: true}, encryptDataTransfer: true").unwrap();
+    assert!(config.security.has_block_tokens() && !config.security.authenticates());
+    assert_eq!(config.datanodes, None);
+}
+
+#[test]
 fn errors_name_the_field_and_its_line() {
     let start = "allowSignedAdminCalls: true";
     for (before, wrong, field) in [
@@ -54,6 +62,7 @@ fn errors_name_the_field_and_its_line() {
         (start, "encryptDataTransfer: true", "encryptDataTransfer"),
         (start, "tokens: {keyIntervalSeconds: 0}", "tokens.keyIntervalSeconds"),
         (start, "blockTokens: {keyIntervalSeconds: 1}", "blockTokens.lifetimeSeconds"),
+        ("serviceAccounts: {audience: a}", "blockTokens: {enabled: false}", "blockTokens.enabled"),
         ("tokens: {}", "allowSignedAdminCalls: false", "allowSignedAdminCalls"),
         ("kerberos: {keytab: k", "principal: nn@R}", "kerberos.principal"),
         (KERBEROS, "httpPrincipal: http/h@R}", "kerberos.httpPrincipal"),

@@ -112,6 +112,15 @@ impl KeySet {
         [&self.current, &self.next].into_iter().chain(self.retired.iter().map(|(key, _)| key))
     }
 
+    /// Returns a set with the same ids and times, whose secrets are derived from these.
+    pub fn map_secrets(mut self, derive: impl Fn(&[u8; 32]) -> [u8; 32]) -> Self {
+        let retired = self.retired.iter_mut().map(|(key, _)| key);
+        for key in retired.chain([&mut self.current, &mut self.next]) {
+            key.secret = derive(&key.secret);
+        }
+        self
+    }
+
     /// Returns the set as it should be at `now_ms`. A new key gets `secret`.
     pub fn advanced(mut self, now_ms: i64, rotation: Rotation, secret: [u8; 32]) -> Self {
         if now_ms >= self.since_ms.saturating_add(rotation.interval_ms) {

@@ -37,7 +37,7 @@ fn expects_sasl(port: u32, scheme: Scheme) -> bool {
 
 /// The block keys at one moment. They rotate, so long work takes them again for each block.
 ///
-/// The default is that of an open cluster, whose tokens are empty.
+/// The default is that of a cluster without block tokens: its tokens are empty.
 #[derive(Clone, Default)]
 pub struct BlockAccess(Option<Arc<Secured>>);
 
@@ -56,7 +56,7 @@ impl BlockAccess {
     /// Retriable while the server has no valid key. Unsupported below format 4.
     pub fn of(backend: &dyn Backend) -> Result<Self, FsError> {
         let security = backend.security();
-        if !security.is_on() {
+        if !security.has_block_tokens() {
             return Ok(Self(None));
         }
         let (keys, now_ms) = (security::keys(backend)?, backend.time_ms());
@@ -66,14 +66,14 @@ impl BlockAccess {
             return Err(FsError::new(ErrorKind::Retriable, message));
         }
         Ok(Self(Some(Arc::new(Secured {
-            keys,
+            keys: if security.is_on() { keys } else { security.keyring.for_open_server(&keys) },
             policy: security.block_tokens,
             handshake: required_handshake(security).map(|(scheme, list)| (scheme, list.to_vec())),
             offset_ms: wall_ms().cast_signed().saturating_sub(now_ms),
         }))))
     }
 
-    /// Returns the form for a separate worker; `None` in an open cluster.
+    /// Returns the form for a separate worker; `None` without block tokens.
     ///
     /// # Errors
     /// If the cluster key cannot be read.
@@ -111,7 +111,7 @@ impl BlockAccess {
         }))))
     }
 
-    /// Whether the client of this token may read a block. In an open cluster, every client may.
+    /// Whether the client of this token may read a block. Without block tokens, all may.
     pub fn allows_read(&self, token: Option<&TokenProto>, pool: &str, block: u64) -> bool {
         let valid = token.filter(|token| self.is_valid(token));
         let grant = valid.and_then(|token| Grant::claimed_by(token).ok());
@@ -151,7 +151,7 @@ impl BlockAccess {
         Some(encryption_key(&key, pool, rand::random(), expires_ms))
     }
 
-    /// Returns a number that changes with the keys; `None` in an open cluster.
+    /// Returns a number that changes with the keys; `None` without block tokens.
     pub fn version(&self) -> Option<u64> {
         self.0.as_ref().map(|secured| secured.keys.version)
     }

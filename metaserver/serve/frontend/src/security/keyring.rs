@@ -8,6 +8,7 @@ use metafs_namespace::features::TOKENS;
 use metafs_namespace::token_keys::Keys;
 use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, keys, tokens};
 use parking_lot::RwLock;
+use sha2::{Digest as _, Sha256};
 
 use crate::backend::Backend;
 
@@ -22,6 +23,8 @@ type ReadSecrets = dyn Fn() -> Result<Vec<Secret>, KeyError> + Send + Sync;
 pub struct Keyring {
     secrets: Option<Box<ReadSecrets>>,
     opened: RwLock<Option<Arc<Keys>>>,
+    /// The last result of [`Self::for_open_server`].
+    disclosed: RwLock<Option<Arc<Keys>>>,
 }
 
 impl Keyring {
@@ -33,7 +36,7 @@ impl Keyring {
     pub fn with(
         secrets: impl Fn() -> Result<Vec<Secret>, KeyError> + Send + Sync + 'static,
     ) -> Self {
-        Self { secrets: Some(Box::new(secrets)), opened: RwLock::default() }
+        Self { secrets: Some(Box::new(secrets)), ..Self::default() }
     }
 
     /// Returns the keys of `view`. Only the first call after a change reads and opens them.
@@ -68,6 +71,18 @@ impl Keyring {
     /// cluster key is rotated. `None`: the server cannot read the cluster key.
     pub fn derive(&self, label: &str) -> Option<[u8; 32]> {
         Some(self.secrets().ok()?.first()?.mac(&[b"derived", label.as_bytes()]))
+    }
+
+    /// Returns the keys with other secrets for blocks. A server that does not authenticate gives
+    /// those to any caller that acts as a DataNode, so they must be useless once it authenticates.
+    pub(crate) fn for_open_server(&self, keys: &Keys) -> Arc<Keys> {
+        let last = self.disclosed.read().clone();
+        last.filter(|last| last.version == keys.version).unwrap_or_else(|| {
+            let block = keys.block.clone().map_secrets(|secret| {
+                Sha256::new().chain_update("open block key").chain_update(secret).finalize().into()
+            });
+            self.disclosed.write().insert(Arc::new(Keys { block, ..keys.clone() })).clone()
+        })
     }
 
     /// Seals the block keys for a separate worker.

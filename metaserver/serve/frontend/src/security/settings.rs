@@ -22,6 +22,8 @@ pub struct Security {
     pub encrypt_data_transfer: bool,
     pub tokens: TokenPolicy,
     pub block_tokens: BlockTokenPolicy,
+    /// Whether blocks need tokens even if clients do not authenticate.
+    pub always_block_tokens: bool,
     pub keyring: Keyring,
 }
 
@@ -65,6 +67,12 @@ impl Security {
         self.kerberos.is_some() || self.service_accounts.is_some()
     }
 
+    /// Whether a client needs a token for each block.
+    #[inline]
+    pub fn has_block_tokens(&self) -> bool {
+        self.always_block_tokens || self.is_on()
+    }
+
     /// Returns the user of a name that may be a principal.
     pub fn short_name(&self, name: &str) -> Result<String, FsError> {
         principal::check_name(name)?;
@@ -88,6 +96,7 @@ impl Default for Security {
             encrypt_data_transfer: false,
             tokens: TokenPolicy::default(),
             block_tokens: BlockTokenPolicy::default(),
+            always_block_tokens: false,
             keyring: Keyring::default(),
         }
     }

@@ -46,13 +46,13 @@ pub(super) async fn opened_inode(
     Ok(inode)
 }
 
-/// Adds a token to a block, in a secure cluster. The caller's right must have been checked.
+/// Adds a token to a block, if blocks need one. The caller's right must have been checked.
 pub(super) async fn add_token(
     call: &Call<'_>,
     block: &mut LocatedBlockProto,
     mode: Mode,
 ) -> Result<(), RpcError> {
-    if call.backend().security().is_on() {
+    if call.backend().security().has_block_tokens() {
         // The pool of `block` may come from the request.
         let pool = Box::pin(call.backend().block_pool()).await?.pool_id;
         let (access, user) = (BlockAccess::of(call.backend())?, &call.context.identity.user);
@@ -243,7 +243,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
     let inode = opened_inode(call, &path, file_id).await?;
     let FileEnd { file, last, .. } = written_end(call, &path, inode, &client_name).await?;
     let is_last = last.is_some_and(|last| last.block.id == blk.block_id);
-    if call.backend().security().is_on() && !is_last {
+    if call.backend().security().has_block_tokens() && !is_last {
         let message = format!("blk_{} is not the last block of {path}", blk.block_id);
         return Err(FsError::new(ErrorKind::AccessControl, message).into());
     }

@@ -37,7 +37,9 @@ pub(super) async fn server_defaults(call: &mut Call<'_>, _request: &[u8]) -> Cal
             write_packet_size: 64 << 10,
             replication: settings.default_replication.into(),
             file_buffer_size: 4096,
-            encrypt_data_transfer: Some(security.is_on() && security.encrypt_data_transfer),
+            encrypt_data_transfer: Some(
+                security.has_block_tokens() && security.encrypt_data_transfer,
+            ),
             trash_interval: Some(settings.trash_interval_minutes.into()),
             checksum_type: Some(ChecksumTypeProto::ChecksumCrc32c.into()),
             // Empty means that there is no key provider. Without the field, clients would use the

@@ -67,7 +67,7 @@ pub(super) async fn located_file_info(call: &mut Call<'_>, request: &[u8]) -> Ca
         .await?;
     check_locations(call, &src, found.iter().filter_map(|status| status.locations.as_deref()))?;
     if need_block_token == Some(true)
-        && call.backend().security().is_on()
+        && call.backend().security().has_block_tokens()
         && let Some(locations) = found.as_mut().and_then(|status| status.locations.as_mut())
     {
         Box::pin(read_grants::grant(call, locations)).await?;
@@ -357,7 +357,7 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
         let message = format!("Negative offset is not supported. File: {src}");
         return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
     }
-    let has_tokens = call.backend().security().is_on();
+    let has_tokens = call.backend().security().has_block_tokens();
     let found = call.read(|view, caller| {
         let locator = FileLocator::new(call, view)?;
         Ok(match locator.for_reader(view, caller, &src, offset, length)? {

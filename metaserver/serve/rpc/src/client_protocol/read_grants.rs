@@ -1,4 +1,4 @@
-//! What a reader gets in a secure cluster besides the locations of blocks.
+//! What a reader gets in a cluster with block tokens, besides the locations of blocks.
 
 use std::mem;
 use std::time::Instant;
@@ -41,7 +41,8 @@ pub(super) async fn grant(call: &Call<'_>, file: &mut LocatedBlocksProto) -> Res
             tokio::task::yield_now().await;
         }
     }
-    if !file.is_last_block_complete && call.backend().security().kerberos.is_none() {
+    let security = call.backend().security();
+    if !file.is_last_block_complete && security.is_on() && security.kerberos.is_none() {
         add_flushed_length(call, &access, file).await;
     }
     Ok(())
@@ -49,7 +50,8 @@ pub(super) async fn grant(call: &Call<'_>, file: &mut LocatedBlocksProto) -> Res
 
 /// Describes a block that is being written as a complete one of its present length.
 ///
-/// Otherwise the client asks the RPC port of a DataNode, which is closed to it without Kerberos.
+/// Otherwise the client asks the RPC port of a DataNode, which must be closed to it if only
+/// ServiceAccounts authenticate.
 async fn add_flushed_length(call: &Call<'_>, access: &BlockAccess, file: &mut LocatedBlocksProto) {
     let Some(last) = &file.last_block else { return };
     let target = |(datanode, storage): (&DatanodeInfoProto, &String)| Target {

@@ -60,7 +60,7 @@ pub(super) async fn run(
     let exchange = &mut Exchange { transport, metrics, state_id: backend.state_id(), deadline };
     if audience == Audience::Clients
         && (exchange.starts_with(&framing::VERSION).await?
-            || security.is_on() && exchange.starts_with(&DATA_TRANSFER_SASL).await?)
+            || security.has_block_tokens() && exchange.starts_with(&DATA_TRANSFER_SASL).await?)
     {
         return Ok(Opening::DataTransfer);
     }

@@ -342,7 +342,7 @@ impl Responder<'_> {
     /// Returns what a token allows to read, if it is valid.
     fn authorize(&self, server: &RpcServer, token: &TokenProto) -> Result<Claim, ReadError> {
         let (backend, mut claim) = (&*server.backend, claim_of(token));
-        if backend.security().is_on() {
+        if backend.security().has_block_tokens() {
             let access = BlockAccess::of(backend).map_err(|_| ReadError::Unavailable)?;
             claim = claim.filter(|_| access.is_valid(token));
             if claim.is_none() {

@@ -1,11 +1,11 @@
-//! Block tokens and block keys in a secure cluster.
+//! Block tokens and block keys, with and without authentication.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::executor::block_on;
 use metafs_frontend::Backend as _;
-use metafs_frontend::security::{Security, housekeeping};
+use metafs_frontend::security::{self, Security, housekeeping};
 use metafs_hadoop_client::credentials::Credentials;
 use metafs_hadoop_client::token::{BlockKey, Grant, Mode, verify};
 use metafs_hadoop_client::transfer::framing::read_message;
@@ -30,7 +30,11 @@ use crate::{inline, secure, snapshots};
 
 fn start_secure(security: Security) -> Server {
     let service_accounts = Some(Arc::new(secure::Accounts) as _);
-    let backend = MemoryBackend::secure(Security { service_accounts, ..security });
+    start_with_keys(Security { service_accounts, ..security })
+}
+
+fn start_with_keys(security: Security) -> Server {
+    let backend = MemoryBackend::secure(security);
     backend.apply(Op::SetSettings(Box::default())).unwrap();
     let server =
         start_backend(backend, limits(), Capacity { connections: 99, memory: 64 << 20 }, 2);
@@ -373,4 +377,50 @@ fn a_leader_that_follows_an_hdfs_is_a_standby_that_sends_block_keys() {
     assert_eq!(answer.ha_status.state(), State::Active);
     // Until then, the DataNode signs with a key of HDFS, which a restarted one does not know.
     assert!(matches!(&answer.cmds[..], [command] if command.key_update_cmd.is_some()));
+}
+
+fn start_open(encrypt_data_transfer: bool) -> Server {
+    start_with_keys(Security {
+        always_block_tokens: true,
+        encrypt_data_transfer,
+        ..Security::default()
+    })
+}
+
+#[test]
+fn an_open_server_signs_tokens_with_keys_that_authentication_would_not_use() {
+    let server = start_open(false);
+    let mut datanode = Datanode::registered(Client::new(&server, "hdfs"), "a");
+    assert!(key_update(&mut datanode).unwrap().is_block_token_enabled);
+    datanode.full_report(&[]);
+    server.backend.advance_time(Duration::from_hours(10));
+    block_on(housekeeping::update_keys(&*server.backend)).unwrap();
+    let block = Writer::create_with(Client::new(&server, "ann"), "/f").add_block(None);
+    assert_grants(&datanode, &block, "ann", Mode::Write);
+    let file = locations(&mut Client::new(&server, "joe"), "/f", 0, 1);
+    assert_grants(&datanode, &file.last_block.unwrap(), "joe", Mode::Read);
+
+    let disclosed = key_update(&mut datanode).unwrap().all_keys;
+    assert_eq!(disclosed.len(), 3);
+    for stored in security::keys(&*server.backend).unwrap().block.all() {
+        assert!(disclosed.iter().all(|key| key.key_bytes() != stored.secret));
+    }
+}
+
+#[test]
+fn an_open_server_with_block_tokens_checks_them_for_inline_files() {
+    for encrypts in [false, true] {
+        let server = start_open(encrypts);
+        inline::put(&server, 1000, BLOCK_SIZE);
+        let client = &mut Client::new(&server, "hdfs");
+        let mut block = locations(client, "/f", 0, 1).blocks.remove(0);
+        let key: GetDataEncryptionKeyResponseProto =
+            client.call("getDataEncryptionKey", &()).message();
+        let credentials = key.data_encryption_key.as_ref().map(Credentials::from);
+        let sasl = credentials.as_ref().map(|own| (own, Protection::Privacy));
+        assert_eq!(sasl.is_some(), encrypts);
+        assert_eq!(checksum(&server, &block, sasl), Some(Status::Success));
+        block.block_token.password[0] ^= 1;
+        assert_eq!(checksum(&server, &block, sasl), Some(Status::ErrorAccessToken));
+    }
 }
