@@ -12,7 +12,7 @@ use super::finding::{Finding, Findings};
 const OLDEST: (u32, u32) = (2, 10);
 
 /// Older DataNodes cannot read the block tokens of metafs.
-const OLDEST_WITH_KERBEROS: (u32, u32) = (3, 1);
+const OLDEST_WITH_TOKENS: (u32, u32) = (3, 1);
 
 const SAVE: &str = "Save the active NameNode's answer to \
                     /jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo, and pass it as --datanodes";
@@ -89,9 +89,9 @@ fn release(version: &str) -> Option<(u32, u32)> {
 }
 
 /// Reports the DataNodes that are too old or too full, and those whose version is unknown.
-pub(super) fn check(datanodes: Option<&DataNodes>, has_kerberos: bool, findings: &mut Findings) {
-    let oldest = if has_kerberos { OLDEST_WITH_KERBEROS } else { OLDEST };
-    let with = if has_kerberos { " with Kerberos" } else { "" };
+pub(super) fn check(datanodes: Option<&DataNodes>, has_tokens: bool, findings: &mut Findings) {
+    let oldest = if has_tokens { OLDEST_WITH_TOKENS } else { OLDEST };
+    let with = if has_tokens { " with block tokens" } else { "" };
     let rule = format!("DataNodes need Hadoop {}.{} or newer{with}", oldest.0, oldest.1);
     let unknown = |remedy| {
         let problem = format!("{rule}, and their versions are unknown");

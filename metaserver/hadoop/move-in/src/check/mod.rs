@@ -87,10 +87,11 @@ pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
     let mut plan = plan::Plan::new(&first, target, &mut findings);
     plan.translate(nameservice, principals, superuser.unwrap_or(&survey.root_owner))?;
     let (has_kerberos, carried) = (plan.has_kerberos(), plan.carried.clone());
+    let has_block_tokens = plan.has_block_tokens();
     let sizes = Sizes::of(&survey.counts);
     let files = plan.files(sizes, datanodes.map(DataNodes::commands).unwrap_or_default());
 
-    datanodes::check(datanodes, has_kerberos, &mut findings);
+    datanodes::check(datanodes, has_block_tokens, &mut findings);
     tokens::check_are_used(survey.counts.tokens, has_kerberos, &mut findings);
     let keys = keys::check(configuration, &carried, &mut findings);
     let possible = findings.obstacles.is_empty();

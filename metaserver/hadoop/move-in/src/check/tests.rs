@@ -12,6 +12,8 @@ const PLAIN: [(&str, &str); 3] = [
     ("dfs.name.dir", "/name"),
 ];
 
+const BLOCK_TOKENS: (&str, &str) = ("dfs.block.access.token.enable", "true");
+
 const KERBEROS: [(&str, &str); 3] = [
     ("hadoop.security.authentication", "kerberos"),
     ("dfs.block.access.token.enable", "true"),
@@ -134,7 +136,8 @@ fn keys_that_metafs_cannot_honour_stop_the_move() {
             &[],
         ),
         (vec![("dfs.namenode.provided.enabled", "true")], &["ProvidedStorage"]),
-        (vec![("dfs.block.access.token.enable", "true")], &["BlockTokens"]),
+        (with_kerberos((BLOCK_TOKENS.0, "false")), &["BlockTokens"]),
+        (vec![BLOCK_TOKENS, (algorithm, "HmacSHA256")], &["TokenAlgorithm"]),
         (vec![("hadoop.security.authentication", "tbds")], &["Authentication"]),
         (vec![("dfs.namenode.shared.edits.dir", "qjournal://j/p")], &["EditsDirectory"]),
         (vec![("dfs.namenode.fs-limits.min-block-size", "1g")], &["SettingInvalid"]),
@@ -162,12 +165,26 @@ fn what_only_a_resource_rejects_stops_only_a_move_to_kubernetes() {
         (&[("dfs.nameservices", "HDFS+1"), ("fs.defaultFS", "hdfs://nn")][..], "NameserviceName"),
         (&[("dfs.permissions.superusergroup", "domain admins")], "SettingInvalid"),
         (&KERBEROS, "Krb5Conf"),
+        (&[BLOCK_TOKENS], "BlockTokens"),
     ] {
         assert_eq!(codes(&report(pairs, &without_krb5_conf).findings.obstacles), [expected]);
         assert!(report(pairs, &Target::Standalone).possible);
     }
     let unusual = [("dfs.nameservices", "HDFS_1.a"), ("fs.defaultFS", "hdfs://nn")];
     assert!(report(&unusual, &without_krb5_conf).possible);
+}
+
+#[test]
+fn block_tokens_without_kerberos_carry_over_with_their_times_and_encryption() {
+    let pairs = [
+        BLOCK_TOKENS,
+        ("dfs.block.access.token.lifetime", "2"),
+        ("dfs.encrypt.data.transfer", "true"),
+    ];
+    let security = &file(&report(&pairs, &Target::Standalone), "server.yaml")["security"];
+    assert_eq!(security["blockTokens"]["enabled"], true);
+    assert_eq!(security["blockTokens"]["lifetimeSeconds"], 120);
+    assert_eq!(security["encryptDataTransfer"], true);
 }
 
 #[test]
@@ -207,7 +224,11 @@ fn the_ranges_are_within_those_of_the_resource() {
     let definition: Value = serde_yaml::from_str(definition).unwrap();
     let spec =
         &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"];
-    for number in limits::of_namespace().iter().chain(&limits::OF_KERBEROS).chain(&limits::OF_LDAP)
+    for number in limits::of_namespace()
+        .iter()
+        .chain(&limits::OF_KERBEROS)
+        .chain(&limits::OF_BLOCK_TOKENS)
+        .chain(&limits::OF_LDAP)
     {
         let path = match number.field {
             Field::Setting(row) => row.path.unwrap().to_owned(),

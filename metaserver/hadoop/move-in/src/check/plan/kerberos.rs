@@ -17,10 +17,7 @@ impl Plan<'_> {
 
     pub(super) fn security(&mut self, principals: Vec<Result<String, Error>>) -> Result<(), Error> {
         let method = self.configuration.get(AUTHENTICATION)?.map(|name| name.to_ascii_lowercase());
-        let tokens = "dfs.block.access.token.enable";
-        for key in [AUTHENTICATION, tokens] {
-            self.carried.insert(key.to_owned(), "whether there is security.kerberos".to_owned());
-        }
+        self.carried.insert(AUTHENTICATION.into(), "whether there is security.kerberos".into());
         match method.as_deref() {
             None | Some("simple") => {}
             Some("kerberos") => {
@@ -32,14 +29,7 @@ impl Plan<'_> {
                 self.findings.stop(finding.of([AUTHENTICATION]));
             }
         }
-        if self.configuration.boolean(tokens)?.unwrap_or(false) != self.has_kerberos() {
-            let finding = Finding::new(
-                "BlockTokens",
-                "metafs has block tokens exactly if it has Kerberos, and DataNodes must agree",
-                format!("Set the key to {} on all NameNodes and DataNodes", self.has_kerberos()),
-            );
-            self.findings.stop(finding.of([tokens]));
-        }
+        self.block_tokens()?;
         self.tls()
     }
 
@@ -66,7 +56,6 @@ impl Plan<'_> {
             self.carry(&[key], Security("kerberos.authToLocal"), lines);
         }
         self.protection()?;
-        self.algorithms()?;
         self.numbers(&limits::OF_KERBEROS)?;
         self.kerberos_files();
         Ok(())
@@ -105,38 +94,13 @@ impl Plan<'_> {
                 self.carry(&[key], Security(field), list);
             }
         }
-        let key = "dfs.encrypt.data.transfer";
-        let encrypts = self.configuration.boolean(key)?.unwrap_or(false);
-        self.carry(&[key], Security("encryptDataTransfer"), encrypts);
-        if !encrypts && self.configuration.list(data)?.is_empty() {
+        if !self.encryption()? && self.configuration.list(data)?.is_empty() {
             self.findings.warn(Finding::new(
                 "PrivilegedPorts",
                 "The DataNodes rely on privileged ports, and metafs is tested only with SASL",
                 format!("Set {data} in HDFS first"),
             ));
         }
-        Ok(())
-    }
-
-    /// DataNodes verify block tokens with their own algorithm, so no block could be read.
-    fn algorithms(&mut self) -> Result<(), Error> {
-        for (key, own) in [
-            ("hadoop.security.secret-manager.key-generator.algorithm", "HmacSHA1"),
-            ("hadoop.security.sasl.mechanism", "DIGEST-MD5"),
-        ] {
-            self.carried.insert(key.to_owned(), format!("metafs always has {own}"));
-            if self.configuration.get(key)?.is_some_and(|name| !name.eq_ignore_ascii_case(own)) {
-                let finding = Finding::new(
-                    "TokenAlgorithm",
-                    "metafs has only Hadoop's default algorithms for tokens: HmacSHA1 and \
-                     DIGEST-MD5",
-                    "Remove the keys, and restart all of HDFS and its clients at once",
-                );
-                self.findings.stop(finding.of([key]));
-            }
-        }
-        let key = "hadoop.security.secret-manager.key-length";
-        self.carried.insert(key.to_owned(), "metafs takes keys of any length".to_owned());
         Ok(())
     }
 

@@ -67,7 +67,7 @@ fn of_row(row: &'static Row) -> Option<Number> {
     Some(number(key, form, Setting(row), least..=most))
 }
 
-pub(in crate::check) const OF_KERBEROS: [Number; 5] = [
+pub(in crate::check) const OF_KERBEROS: [Number; 3] = [
     seconds(
         "dfs.namenode.delegation.token.renew-interval",
         MILLISECOND,
@@ -79,6 +79,9 @@ pub(in crate::check) const OF_KERBEROS: [Number; 5] = [
         MILLISECOND,
         "tokens.keyIntervalSeconds",
     ),
+];
+
+pub(in crate::check) const OF_BLOCK_TOKENS: [Number; 2] = [
     seconds(
         "dfs.block.access.token.lifetime",
         Duration::from_mins(1),

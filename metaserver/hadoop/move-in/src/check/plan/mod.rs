@@ -1,6 +1,7 @@
 //! Translates Hadoop's configuration into a `MetadataCluster`, or into the files of standalone
 //! servers.
 
+mod block_tokens;
 mod files;
 mod kerberos;
 mod ldap;
