@@ -307,7 +307,12 @@ async fn a_single_server_keeps_its_files_when_it_restarts() {
             ensure!(after.node_id == before.node_id);
             ensure!(cluster.client().open("/some/directory/3").await? == b"content 3");
         }
-        cluster.metactl_fails(["init", &cluster.server(0).name()], "belongs to cluster").await?;
+        let name = cluster.server(0).name();
+        let text = cluster.metactl_ok(["init", &name]).await?;
+        ensure!(text.contains("is formed already"), "{text}");
+        cluster.metactl_fails(["init", &name, &name], "belongs to cluster").await?;
+        cluster.metactl_fails(["init", "--format", "3", &name], "belongs to cluster").await?;
+        ensure!(cluster.client().open("/some/directory/3").await? == b"content 3");
         Ok(())
     })
     .await;

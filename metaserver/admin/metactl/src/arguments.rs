@@ -69,6 +69,8 @@ pub enum Command {
         node_id: NodeId,
     },
     /// Forms a new cluster of servers that were never used.
+    ///
+    /// If exactly these servers are a cluster already, it succeeds and changes nothing.
     Init {
         /// Addresses (host or host:port) of the admin APIs of all first members.
         #[arg(required = true)]

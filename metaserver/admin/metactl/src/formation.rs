@@ -51,8 +51,32 @@ pub async fn init(
         first_settings.inherit = Settings::backed_up_names().map(Into::into).collect();
         first_settings = merge(&first_settings, path, false)?;
     }
+    if let Some(id) = formed_cluster(&statuses(cluster, members).await?, format) {
+        let mut text = format!("cluster {id} of {} is formed already\n", members.join(", "));
+        if settings.is_some() {
+            text += "it keeps its settings; `metactl settings --set FILE` changes them\n";
+        }
+        return Ok(text);
+    }
     let cluster_id = form(cluster, members, first_settings, format).await?;
     Ok(format!("formed cluster {cluster_id} of {}\n", members.join(", ")))
+}
+
+async fn statuses(cluster: &ClusterClient, members: &[String]) -> anyhow::Result<Vec<Status>> {
+    try_join_all(members.iter().map(|member| async move {
+        anyhow::Ok(cluster.server(&admin_address(member))?.status().await?)
+    }))
+    .await
+}
+
+/// The id of the cluster that exactly these servers have formed, with `format` if that is given.
+fn formed_cluster(servers: &[Status], format: Option<Format>) -> Option<&str> {
+    let formed = servers.iter().find(|status| status.settings_generation.is_some())?;
+    let is_same = formed.members.len() == servers.len()
+        && formed.members.keys().all(|id| servers.iter().any(|status| status.node_id == *id))
+        && servers.iter().all(|status| status.cluster_id == formed.cluster_id)
+        && format.is_none_or(|format| format == formed.format_version);
+    formed.cluster_id.as_deref().filter(|_| is_same)
 }
 
 /// Forms a cluster of servers that were never used. Returns its id.
@@ -64,10 +88,7 @@ pub async fn form(
     mut settings: Settings,
     format: Option<Format>,
 ) -> anyhow::Result<String> {
-    let statuses = try_join_all(members.iter().map(|member| async move {
-        anyhow::Ok(cluster.server(&admin_address(member))?.status().await?)
-    }))
-    .await?;
+    let statuses = statuses(cluster, members).await?;
     // A server without settings is from an interrupted call. It rejects another cluster id.
     let is_used =
         |status: &&Status| status.phase != Phase::Pristine && status.settings_generation.is_some();
