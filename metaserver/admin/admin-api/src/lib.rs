@@ -54,6 +54,7 @@
 //! | POST /v1/move-in/unseal | [`UnsealRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/take-over | [`TakeOverRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/finalize | -> [`Done`] | the leader |
+//! | POST /v1/move-in/make-room | `LaterImage` -> [`Room`] | the leader |
 //! | GET /v1/move-out | -> [`MoveOutStatus`] | the leader |
 //! | POST /v1/move-out/prepare | -> [`Done`] | the leader |
 //! | POST /v1/move-out/stop | [`StopRequest`] -> [`Stopped`] | the leader |

@@ -24,6 +24,7 @@ use crate::error::{ErrorKind, FsError};
 use crate::losses::Acceptance;
 use crate::move_in::MoveOp;
 use crate::move_in::follow::Edits;
+use crate::move_in::later_image::LaterImage;
 use crate::move_out::MoveOutOp;
 use crate::permission::principal::check_name;
 use crate::quota::storage_type::StorageType;
@@ -135,6 +136,13 @@ pub enum Op {
     /// proposes it while [`crate::View::needs_census`].
     Census {
         /// Limit of rows that this step reads.
+        max_rows: u32,
+    },
+    /// Removes rows of a following cluster, so that it can import a later image. It removes
+    /// nothing that this image or a later edit has brought.
+    MakeRoom {
+        image: Box<LaterImage>,
+        /// Limit of rows that this step removes.
         max_rows: u32,
     },
 }

@@ -161,6 +161,9 @@ pub const FULL_CHARGES: Feature =
 /// The record and the operations of [`crate::move_in`].
 pub const MOVE_IN: Feature = Feature { format: Format::V5, name: "A move from HDFS" };
 
+/// The field and the operation of [`crate::move_in::later_image`].
+pub const LATER_IMAGE: Feature = Feature { format: Format::V6, name: "A later image of HDFS" };
+
 /// The record and the operations of [`crate::move_out`].
 pub const MOVE_OUT: Feature = Feature { format: Format::V5, name: "The way back to HDFS" };
 

@@ -18,10 +18,10 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, KMS_KEY, LOSSES, MOVE_IN, MOVE_OUT,
-    OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
-    SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE,
-    UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST,
+    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN,
+    MOVE_OUT, OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, RESERVED_SPACE, ROLLING_UPGRADE,
+    RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS,
+    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST,
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile};
@@ -112,7 +112,7 @@ form!(Box<Line>);
 form!(Lost);
 form!(Mark);
 form!(Merge { 1 => refunded since FULL_CHARGES });
-form!(MoveIn);
+form!(MoveIn { 9 => is_replacing since LATER_IMAGE });
 form!(MoveOut);
 form!(MoveOutPhase);
 form!(OpenFile { 1 => host since WRITER_HOST });
@@ -169,6 +169,7 @@ macro_rules! with_content {
             | Op::MoveIn(_)
             | Op::MoveOut(_)
             | Op::Census { .. }
+            | Op::MakeRoom { .. }
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -232,6 +233,7 @@ impl Form for Op {
             Op::Follow(edits) => edits.needs().or(Some(MOVE_IN)),
             Op::MoveOut(_) => Some(MOVE_OUT),
             Op::Census { .. } => Some(USER_LIMITS),
+            Op::MakeRoom { .. } => Some(LATER_IMAGE),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }

@@ -56,7 +56,7 @@ pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
 pub use metafs_namespace::move_out::MoveOutPhase;
 pub use metafs_namespace::{Action, Restriction, Restrictions};
-pub use move_in::{MoveInStatus, MovePhase, SealRequest, TakeOverRequest, UnsealRequest};
+pub use move_in::{MoveInStatus, MovePhase, Room, SealRequest, TakeOverRequest, UnsealRequest};
 pub use network::{ExternalAddress, ExternalAddresses, Machine, MachinesUpdate};
 pub use node_id::NodeId;
 pub use redundancy::Redundancy;

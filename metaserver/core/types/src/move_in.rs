@@ -84,6 +84,16 @@ pub struct SealRequest {
     pub configured: BTreeMap<String, String>,
 }
 
+/// The answer to `POST /v1/move-in/make-room`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Room {
+    /// The number of rows that this request has removed.
+    pub removed_rows: u64,
+    /// The request must be repeated before the import.
+    pub has_more: bool,
+}
+
 /// The body of `POST /v1/move-in/unseal`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

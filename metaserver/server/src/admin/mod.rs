@@ -14,6 +14,7 @@ mod follow;
 mod format;
 mod hdfs_tokens;
 mod key_in_clear;
+mod later_image;
 mod losses;
 mod members;
 mod move_in;
@@ -188,6 +189,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/move-in/unseal", post(move_in::unseal))
         .route("/v1/move-in/take-over", post(move_in::take_over))
         .route("/v1/move-in/finalize", post(move_in::finalize))
+        .route("/v1/move-in/make-room", post(later_image::post))
         .route("/v1/move-out", get(move_out::get))
         .route("/v1/move-out/prepare", post(move_out::prepare))
         .route("/v1/move-out/stop", post(move_out::stop))

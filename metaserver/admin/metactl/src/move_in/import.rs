@@ -13,10 +13,12 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::Args;
 use futures::{Stream, stream};
-use metafs_admin_api::{Client, ClientError, ErrorCode, MoveInStatus};
+use metafs_admin_api::{Client, ClientError, ErrorCode, MoveInStatus, MovePhase};
 use metafs_hdfs_storage::directory::{ImageFile, NameDirectory};
 use metafs_move_in::convert::{self, ConvertError, Summary};
 use metafs_namespace::Format;
+use metafs_namespace::features::LATER_IMAGE;
+use metafs_namespace::move_in::later_image::LaterImage;
 
 use crate::cluster_client::{ClusterClient, ServerReport};
 use crate::export::{PART, upload};
@@ -34,7 +36,7 @@ pub struct Options {
     /// A directory of dfs.namenode.name.dir, or a copy of its VERSION, an image and its .md5 file.
     pub(super) directory: PathBuf,
     /// The transaction id in the name of the image. The default is the image of an interrupted
-    /// import, or else the newest one.
+    /// import if it still exists, or else the newest one.
     #[arg(long, value_name = "TXID")]
     image: Option<u64>,
     /// Directory for temporary files, which need about 700 bytes for each file of HDFS. The default
@@ -55,8 +57,10 @@ pub async fn run(
         }
         found => found?,
     };
-    let image = match started_move(&leader).await? {
-        Some(started) => match resumed_image(&started, &directory, options.image)? {
+    let (started, format) = (started_move(&leader).await?, status.format_version);
+    let needs_room = started.is_some() && format.has(LATER_IMAGE);
+    let image = match started {
+        Some(started) => match next_image(&started, &directory, options.image, format)? {
             Some(image) => image,
             None => {
                 let text = format!("This HDFS is imported already, up to edit {}.\n", started.txid);
@@ -71,11 +75,17 @@ pub async fn run(
     };
     let scratch = options.temp_dir.unwrap_or_else(std::env::temp_dir);
     let progress = Progress::new("opening the image");
-    let (shown, format) = (progress.clone(), status.format_version);
+    let shown = progress.clone();
+    let later = needs_room.then(|| LaterImage {
+        namespace_id: directory.version.namespace_id,
+        cluster_id: directory.version.cluster_id.clone(),
+        pool_id: directory.version.pool_id.clone(),
+        txid: image.txid,
+    });
     let work =
         tokio::task::spawn_blocking(move || convert(&directory, &image, format, &scratch, &shown));
     let (export, summary) = progress.during(work).await??;
-    progress.during(send(cluster, Arc::new(export), &progress)).await?;
+    progress.during(send(cluster, Arc::new(export), later.as_ref(), &progress)).await?;
     output.confirm(describe(summary))
 }
 
@@ -89,6 +99,37 @@ async fn started_move(leader: &Client) -> Result<Option<MoveInStatus>, ClientErr
             Ok(None)
         }
         answer => answer.map(Some),
+    }
+}
+
+/// The image to send to a cluster whose move has started; `None`: it needs none.
+fn next_image(
+    started: &MoveInStatus,
+    directory: &NameDirectory,
+    wanted: Option<u64>,
+    format: Format,
+) -> anyhow::Result<Option<ImageFile>> {
+    let resumed = resumed_image(started, directory, wanted);
+    if started.block_pool != directory.version.pool_id || matches!(resumed, Ok(Some(_))) {
+        return resumed;
+    }
+    let (txid, newest) = (started.txid, directory.images()?.iter().map(|it| it.txid).max());
+    match (wanted.or(newest).filter(|offered| *offered > txid), &started.stopped) {
+        (Some(later), _) if started.phase != MovePhase::Following => bail!(
+            "the cluster has taken over after the edit {txid}, so it cannot import the image {later}"
+        ),
+        (Some(later), _) if format.has(LATER_IMAGE) => Ok(Some(directory.image(later)?)),
+        _ if started.importing => resumed,
+        (Some(_), stopped) if stopped.is_some() || wanted.is_some() => bail!(
+            "a later image needs format version {}. Raise the cluster's format, or import into a \
+             new cluster",
+            LATER_IMAGE.format
+        ),
+        (None, Some(reason)) => bail!(
+            "only an image after the edit {txid} can replace the namespace. Wait for a checkpoint, \
+             or run `hdfs dfsadmin -saveNamespace` in safe mode. Following has stopped: {reason}"
+        ),
+        _ => resumed,
     }
 }
 
@@ -108,8 +149,8 @@ fn resumed_image(
         return Ok(None);
     }
     let rule = format!(
-        "the interrupted import can only continue with the image {txid}. For another image, start \
-         with a new cluster"
+        "the interrupted import can only continue with the image {txid}, or from format version 6 \
+         on with a later one. For another image, start with a new cluster"
     );
     if wanted.is_some_and(|wanted| wanted != *txid) {
         bail!(rule);
@@ -147,6 +188,7 @@ fn convert(
 async fn send(
     cluster: &ClusterClient,
     export: Arc<File>,
+    later: Option<&LaterImage>,
     progress: &Progress,
 ) -> anyhow::Result<()> {
     let mut attempt = 1;
@@ -154,11 +196,20 @@ async fn send(
         let (_, leader) = cluster.wait_for_leader().await.context(INCOMPLETE)?;
         // Only the answer may have been lost.
         if attempt > 1
+            && later.is_none()
             && started_move(&leader).await.is_ok_and(|it| it.is_some_and(|it| !it.importing))
         {
             return Ok(());
         }
-        let upload = upload(&leader, parts(export.clone()), export.metadata()?.len(), progress);
+        let length = export.metadata()?.len();
+        let upload = async {
+            if let Some(image) = later
+                && !make_room(&leader, image, progress).await?
+            {
+                return Ok(());
+            }
+            upload(&leader, parts(export.clone()), length, progress).await
+        };
         let Err(error) = upload.await else { return Ok(()) };
         let code = error.api_error().map(|error| error.code);
         if !matches!(code, None | Some(ErrorCode::NotLeader | ErrorCode::Unavailable)) {
@@ -169,6 +220,23 @@ async fn send(
         progress.set(format!("continuing after an error: {error}"));
         tokio::time::sleep(PAUSE).await;
         attempt += 1;
+    }
+}
+
+/// Returns whether the cluster awaits the image. Otherwise it has all edits of that image already.
+async fn make_room(
+    leader: &Client,
+    image: &LaterImage,
+    progress: &Progress,
+) -> Result<bool, ClientError> {
+    let mut removed = 0;
+    loop {
+        progress.set(format!("removed {removed} rows of the former namespace"));
+        let room = leader.make_room(image).await?;
+        if !room.has_more {
+            return Ok(leader.move_in().await?.importing);
+        }
+        removed += room.removed_rows;
     }
 }
 
@@ -233,19 +301,46 @@ mod tests {
     }
 
     #[test]
-    fn an_import_continues_only_with_the_image_that_it_has_started() {
+    fn an_import_continues_with_the_image_that_it_has_started_or_takes_a_later_one() {
         let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../e2e/samples/hdfs/3.5.0");
         let directory = NameDirectory::open(&sample).unwrap();
         let older = directory.images().unwrap().remove(1);
         let started: MoveInStatus = serde_json::from_value(json!({
-            "phase": metafs_admin_api::MovePhase::Following, "importing": true,
+            "phase": MovePhase::Following, "importing": true,
             "blockPool": directory.version.pool_id, "txid": older.txid, "lag": 0, "nameNodes": {},
             "dataNodes": 0, "underReplicatedBlocks": 0, "obstacles": [], "heldBlocks": 0,
             "heldBytes": 0,
         }))
         .unwrap();
+        let newest = directory.newest_image().unwrap().txid;
+        let stopped =
+            MoveInStatus { importing: false, stopped: Some("a gap".into()), ..started.clone() };
+        let follows = MoveInStatus { stopped: None, ..stopped.clone() };
+        for (status, format, expected) in [
+            (started.clone(), Format::V6, Ok(Some(older.txid))),
+            (MoveInStatus { txid: 5, ..started.clone() }, Format::V6, Ok(Some(newest))),
+            (stopped.clone(), Format::V6, Ok(Some(newest))),
+            (stopped.clone(), Format::V5, Err("needs format version 6")),
+            (MoveInStatus { txid: newest, ..stopped.clone() }, Format::V6, Err("-saveNamespace")),
+            (MoveInStatus { block_pool: "BP-2".into(), ..stopped }, Format::V6, Err("BP-2, not")),
+            (follows.clone(), Format::V5, Ok(None)),
+            (MoveInStatus { txid: newest, ..follows.clone() }, Format::V6, Ok(None)),
+            (
+                MoveInStatus { phase: MovePhase::TakenOver, ..follows },
+                Format::V6,
+                Err("taken over"),
+            ),
+        ] {
+            match next_image(&status, &directory, None, format) {
+                Ok(image) => assert_eq!(Ok(image.map(|it| it.txid)), expected),
+                Err(error) => {
+                    assert!(expected.is_err_and(|it| error.to_string().contains(it)), "{error}")
+                }
+            }
+        }
         let resumed = |started: &MoveInStatus, wanted| {
-            resumed_image(started, &directory, wanted).map_err(|error| format!("{error:#}"))
+            next_image(started, &directory, wanted, Format::V5)
+                .map_err(|error| format!("{error:#}"))
         };
         assert_eq!(resumed(&started, None), Ok(Some(older)));
         assert_eq!(resumed(&MoveInStatus { importing: false, ..started.clone() }, None), Ok(None));

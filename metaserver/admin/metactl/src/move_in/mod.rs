@@ -28,7 +28,8 @@ pub enum Command {
     /// Loads an image of a NameNode into a new cluster, which then follows that HDFS.
     ///
     /// A damaged image or an obstacle leaves the cluster unchanged. After an interruption, the same
-    /// command continues the import.
+    /// command continues the import. In a cluster that follows, a later image of the same HDFS
+    /// replaces the namespace.
     Import(import::Options),
     /// Loads the delegation tokens of HDFS, if the cluster lacks them.
     ///

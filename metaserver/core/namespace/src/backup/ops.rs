@@ -203,6 +203,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     if self.is_below_floor(totals.state_id)? { 0 } else { STATE_ID_MARGIN };
                 self.state.state_id_base = totals.state_id.saturating_add(margin);
                 self.finish_load(totals.time_ms)?;
+                self.restart_restored_replacement()?;
                 // The leader need not look for a backup any more.
                 self.state.admission = Admission::Open;
                 // Clients could not renew leases during the restore.

@@ -78,10 +78,10 @@ pub(crate) enum RemovalCheck {
 }
 
 impl Op {
-    /// Whether it brings rows of another namespace. It must be the only command of its batch,
-    /// because such a batch does not derive the rows of large ACLs from their inodes.
+    /// Whether it brings rows of another namespace, or makes room for them. It must be the only
+    /// command of its batch, because that does not derive the rows of large ACLs from their inodes.
     pub fn is_bulk_load(&self) -> bool {
-        matches!(self, Op::Import(_) | Op::Restore(_))
+        matches!(self, Op::Import(_) | Op::Restore(_) | Op::MakeRoom { .. })
     }
 }
 
@@ -254,6 +254,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::MoveIn(op) => self.change_move(op),
             Op::Follow(edits) => self.follow(edits),
             Op::MoveOut(op) => self.change_move_out(op),
+            Op::MakeRoom { image, max_rows } => {
+                self.if_allowed(Action::Import, |batch| batch.make_room(image, *max_rows))
+            }
             Op::Census { max_rows } => {
                 self.if_allowed(Action::CleanUp, |batch| batch.continue_census(*max_rows))
             }

@@ -52,10 +52,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 format!("Expected import chunk {}, got {}", progress.next_sequence, chunk.sequence);
             return fail(ErrorKind::Io, message);
         }
-        let rows = check_rows(self.state.format, &progress.last_key, &chunk.rows)?;
+        let last_key = if chunk.sequence == 0 { &[][..] } else { &progress.last_key[..] };
+        let rows = check_rows(self.state.format, last_key, &chunk.rows)?;
         if !self.in_format_1 {
             self.state.format.require(rows.iter().find_map(needs)).map_err(FsError::from)?;
         }
+        let replacing = self.check_replacement(chunk)?;
         if let Some(expected) = chunk.finish {
             let checksum = self.checksum_with(&chunk.rows)?;
             if checksum != expected {
@@ -85,6 +87,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
         }
         self.overlay.load(copied);
+        if let Some(record) = replacing {
+            self.continue_replacement(&record)?;
+        }
         self.state.import = match (chunk.finish, chunk.rows.last()) {
             (Some(_), _) => None,
             (None, last) => Some(ImportProgress {

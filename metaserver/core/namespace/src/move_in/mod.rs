@@ -7,6 +7,7 @@
 pub mod build;
 pub mod follow;
 pub mod hdfs_tokens;
+pub mod later_image;
 mod ops;
 
 use std::collections::BTreeMap;
@@ -57,6 +58,9 @@ pub struct MoveIn {
     pub stopped: Option<String>,
     /// The namespace has an edit that HDFS does not have, so following cannot continue.
     pub has_diverged: bool,
+    /// The namespace is incomplete, because a [`later_image`] with `txid` is replacing it.
+    #[serde(skip)]
+    pub is_replacing: bool,
     /// The id that HDFS would have given to its next inode at the time of the image.
     pub next_inode: u64,
     /// All NameNodes that any request has named, by their ids.
@@ -154,6 +158,7 @@ impl MoveIn {
             followed_ms: None,
             stopped: None,
             has_diverged: false,
+            is_replacing: false,
             next_inode,
             name_nodes: BTreeMap::new(),
             addresses: BTreeMap::new(),

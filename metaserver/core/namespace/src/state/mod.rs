@@ -106,6 +106,8 @@ pub struct ImportProgress {
     /// Sequence number of the next chunk.
     pub next_sequence: u64,
     /// The largest key so far; rows arrive in ascending order.
+    ///
+    /// Before the first chunk: the key at which [`crate::Op::MakeRoom`] continues, if any.
     pub last_key: Vec<u8>,
 }
 

@@ -19,6 +19,7 @@ mod inherited_blocks;
 mod inode_ids;
 mod inode_paths;
 mod known_damage;
+mod later_image;
 mod limits;
 mod model;
 mod move_in;

@@ -72,10 +72,9 @@ pub fn decode(record: &Record) -> Edit {
     };
     let change = change.unwrap_or_else(|error| {
         Change::Unsupported(match error {
-            DecodeError::Obstacle(obstacle) => format!(
-                "{}. Undo the change in HDFS, and import a later image into a new cluster",
-                obstacle.problem()
-            ),
+            DecodeError::Obstacle(obstacle) => {
+                format!("{}. Undo the change in HDFS, and import a later image", obstacle.problem())
+            }
             other => format!("{other} (opcode {}, layout {})", record.opcode, record.layout),
         })
     });

@@ -6,6 +6,7 @@ mod cluster;
 mod damage;
 mod edits;
 mod fuzz;
+mod later_image;
 mod samples;
 mod snapshots;
 mod tokens;

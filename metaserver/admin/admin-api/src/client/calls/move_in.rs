@@ -4,13 +4,14 @@ use std::time::Instant;
 
 use metafs_namespace::follow::Edits;
 use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
+use metafs_namespace::move_in::later_image::LaterImage;
 use reqwest::Method;
 
 use crate::client::limits::MAX_RESPONSE;
 use crate::client::signing::Call;
 use crate::client::{Client, ClientError};
 use crate::follow::{Followed, TokensRequest};
-use crate::{Done, MoveInStatus, SealRequest, TakeOverRequest, UnsealRequest};
+use crate::{Done, MoveInStatus, Room, SealRequest, TakeOverRequest, UnsealRequest};
 
 impl Client {
     /// Returns how far the move from HDFS is.
@@ -36,6 +37,11 @@ impl Client {
     /// Lets the cluster delete and evict the blocks of HDFS.
     pub async fn finalize_move(&self) -> Result<Done, ClientError> {
         self.call(Method::POST, "/v1/move-in/finalize", None::<&()>).await
+    }
+
+    /// Removes a part of the namespace of a following cluster, if `image` is later than that.
+    pub async fn make_room(&self, image: &LaterImage) -> Result<Room, ClientError> {
+        self.call(Method::POST, "/v1/move-in/make-room", Some(image)).await
     }
 
     /// Applies edits of the HDFS that the cluster follows.

@@ -14,6 +14,7 @@ use crate::batch::Batch;
 use crate::blocks::BlockPool;
 use crate::blocks::block_ids::Counters;
 use crate::error::{ErrorKind, Failure};
+use crate::features::LATER_IMAGE;
 use crate::inode::Inode;
 use crate::move_in::MoveIn;
 use crate::move_in::follow::{Action, Attribute, Capture, Change, Edit, Edits};
@@ -88,9 +89,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             match txid.cmp(&record.txid) {
                 Ordering::Equal if record.checksum.is_some_and(|own| own != edit.checksum) => {
                     record.has_diverged = true;
+                    let place =
+                        if self.state.format.has(LATER_IMAGE) { "" } else { " into a new cluster" };
                     record.stopped = Some(format!(
                         "Two directories have different edits with the id {txid}. Import a newer \
-                         image into a new cluster"
+                         image{place}"
                     ));
                     break;
                 }
