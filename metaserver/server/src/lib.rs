@@ -17,6 +17,7 @@
 pub mod admin;
 pub mod backup;
 pub mod clock;
+mod cutover;
 pub mod damage;
 pub mod dev;
 pub mod leader;

@@ -70,12 +70,14 @@ async fn seal(server: &Server) -> anyhow::Result<()> {
 /// Records the seal first, because an import or a restore forgets it.
 pub async fn take_over(server: &Server) -> anyhow::Result<()> {
     seal(server).await?;
-    eventually("the end of all obstacles", TIMEOUT * 2, async || {
-        let obstacles = server.admin().move_in().await?.obstacles;
-        ensure!(obstacles.is_empty(), "{obstacles:?}");
-        Ok(Some(()))
+    // No NameNode lists the simulated DataNode, which has one replica of each block.
+    let accept = eventually("the end of all obstacles", TIMEOUT * 2, async || {
+        let status = server.admin().move_in().await?;
+        ensure!(status.obstacles.len() == status.acceptable.len(), "{:?}", status.obstacles);
+        Ok(Some(status.acceptable))
     })
     .await?;
-    server.admin().take_over(&TakeOverRequest::default()).await?;
+    let accept = accept.into_iter().collect();
+    server.admin().take_over(&TakeOverRequest { accept, ..TakeOverRequest::default() }).await?;
     Ok(())
 }

@@ -50,6 +50,7 @@
 //! | POST /v1/move-in/edits | [`metafs_namespace::follow::Edits`] -> [`Followed`] | the leader |
 //! | POST /v1/move-in/tokens | [`TokensRequest`] -> [`Followed`] | the leader |
 //! | GET /v1/move-in | -> [`MoveInStatus`] | the leader |
+//! | PUT /v1/move-in/datanodes | the DataNodes of HDFS -> [`Done`] | the leader |
 //! | POST /v1/move-in/seal | [`SealRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/unseal | [`UnsealRequest`] -> [`Done`] | the leader |
 //! | POST /v1/move-in/take-over | [`TakeOverRequest`] -> [`Done`] | the leader |

@@ -138,6 +138,10 @@ pub const BACKUP_MOVE: Feature = Feature { format: Format::V6, name: "A move of 
 /// The record of the complete times in the backup, and in the plan of a restore.
 pub const COMPLETE_TIME: Feature = Feature { format: Format::V6, name: "The complete time" };
 
+/// The row and the command of [`crate::move_in::hdfs_datanodes`].
+pub const HDFS_DATANODES: Feature =
+    Feature { format: Format::V6, name: "The list of the DataNodes of HDFS" };
+
 /// The rows and rules of [`crate::user_limits`].
 pub const USER_LIMITS: Feature = Feature { format: Format::V6, name: "The limits of users" };
 

@@ -18,16 +18,17 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN,
-    MOVE_OUT, OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, RESERVED_SPACE, ROLLING_UPGRADE,
-    RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS,
-    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST,
+    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, HDFS_DATANODES, KMS_KEY, LATER_IMAGE,
+    LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, RESERVED_SPACE,
+    ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES,
+    TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST,
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile};
-use crate::move_in::MoveIn;
 use crate::move_in::follow::{Edit, Edits};
+use crate::move_in::hdfs_datanodes::HdfsDataNodes;
 use crate::move_in::hdfs_tokens::HdfsKey;
+use crate::move_in::{MoveIn, MoveOp};
 use crate::move_out::{MoveOut, MoveOutPhase};
 use crate::quota::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 use crate::reply::{FileStatus, Reply};
@@ -101,6 +102,7 @@ form!(FileBlock {
 form!(Era { 1 => place, 2 => former since ADOPTION, 3 => ends_lines since PIECES });
 form!(FileBody { 1 => lease });
 form!(FormerHome { 1 => home });
+form!(HdfsDataNodes);
 form!(HdfsKey);
 form!(Home { 1 => place });
 form!(Jump);
@@ -229,6 +231,7 @@ impl Form for Op {
             Op::Tokens(TokenOp::LoadHdfs(_) | TokenOp::MissHdfs) => Some(MOVE_IN),
             Op::Tokens(_) => Some(TOKENS),
             Op::MergeSnapshots { .. } => Some(SNAPSHOTS),
+            Op::MoveIn(MoveOp::ListDataNodes(_)) => Some(HDFS_DATANODES),
             Op::MoveIn(_) => Some(MOVE_IN),
             Op::Follow(edits) => edits.needs().or(Some(MOVE_IN)),
             Op::MoveOut(_) => Some(MOVE_OUT),

@@ -1,6 +1,6 @@
 //! The state of a move from HDFS (`GET /v1/move-in`), and the requests that advance it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use metafs_namespace::move_in::Phase as MovePhase;
 use serde::{Deserialize, Serialize};
@@ -32,10 +32,13 @@ pub struct MoveInStatus {
     pub stopped: Option<String>,
     /// Whether each NameNode is sealed. The first seal names all of them.
     pub name_nodes: BTreeMap<String, bool>,
-    /// Their RPC addresses.
+    /// The sealed NameNodes whose seals do not count until they are sealed again.
+    #[serde(default)]
+    pub unconfirmed_seals: Vec<String>,
+    /// The RPC addresses of the NameNodes.
     #[serde(default)]
     pub name_node_addresses: BTreeMap<String, String>,
-    /// Live DataNodes that have sent a full report.
+    /// DataNodes that have sent a full report, and are not stale.
     pub data_nodes: u64,
     /// While following: the blocks without a readable replica; `None`: they are not counted yet.
     pub missing_blocks: Option<u64>,
@@ -43,6 +46,9 @@ pub struct MoveInStatus {
     pub under_replicated_blocks: u64,
     /// What prevents the takeover, as sentences with their remedies.
     pub obstacles: Vec<String>,
+    /// The names of those obstacles that [`TakeOverRequest::accept`] can accept.
+    #[serde(default)]
+    pub acceptable: Vec<String>,
     /// Blocks of HDFS that no file has, and that stay until the move is finalized.
     pub held_blocks: u64,
     /// The size of their replicas.
@@ -106,11 +112,14 @@ pub struct UnsealRequest {
 }
 
 /// The body of `POST /v1/move-in/take-over`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct TakeOverRequest {
     /// So many blocks may be missing, because HDFS misses them too.
     pub missing_in_hdfs: u64,
     /// Blocks that are newer than the last edit become orphans, and are no obstacle.
     pub orphan_newer_blocks: bool,
+    /// Accepted obstacles about DataNodes: the name of an obstacle, or a DataNode's `HOST:PORT`.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub accept: BTreeSet<String>,
 }

@@ -205,6 +205,10 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
             put(network::put_machines).layer(DefaultBodyLimit::max(network::MAX_UPDATE)),
         )
         .route(
+            "/v1/move-in/datanodes",
+            put(move_in::put_datanodes).layer(DefaultBodyLimit::max(move_in::MAX_LIST)),
+        )
+        .route(
             "/v1/move-in/edits",
             post(follow::post).layer(DefaultBodyLimit::max(follow::MAX_EDITS)),
         )

@@ -1,23 +1,80 @@
 //! Shows a move from HDFS, and takes its steps; see [`metafs_namespace::move_in`].
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use metafs_admin_api::{
-    Done, ErrorCode, MoveInStatus, SealRequest, TakeOverRequest, UnsealRequest,
+    Done, ErrorCode, MAX_DATANODES, MoveInStatus, SealRequest, TakeOverRequest, UnsealRequest,
 };
+use metafs_datanodes::AbsentBlocks;
+use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
 use metafs_namespace::move_in::{Accepted, Facts, MoveIn, MoveOp, Obstacle, Phase, Seal};
 use metafs_namespace::{Op, RowsError};
 
-use super::{AdminError, AdminState, hdfs_tokens, parse};
+use super::{AdminError, AdminState, done, hdfs_tokens, parse};
+use crate::cutover::datanodes::{Comparison, Doubt, RENEW_MS, Registered, is_stale};
+use crate::cutover::seals;
 use crate::replica::Replica;
 use crate::state::ServerState;
 
 /// How long a takeover waits for the count of the blocks that the last edits have changed.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 const COUNT_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Limits of the list of the DataNodes of HDFS and of each name in it, bytes.
+pub(super) const MAX_LIST: usize = 4 << 20;
+const MAX_NAME: usize = 512;
+
+/// What prevents the takeover now, although the record and the blocks may allow it.
+#[derive(Default)]
+struct Present {
+    unconfirmed_seals: Vec<String>,
+    doubts: Vec<Doubt>,
+}
+
+impl Present {
+    fn observe(
+        server: &ServerState,
+        node: &Replica,
+        (record, facts): (&MoveIn, &Facts),
+        accepted: &BTreeSet<String>,
+    ) -> Result<Self, RowsError> {
+        if record.phase != Phase::Following || facts.is_importing {
+            return Ok(Self::default());
+        }
+        let (term, now, datanodes) = (term(node), Instant::now(), server.datanodes());
+        let unconfirmed = (record.name_nodes.iter())
+            .filter(|(name, seal)| seal.is_some() && !server.seals().has(name, term, now));
+        let (hdfs, time_ms) = node.view(|view| (view.hdfs_datanodes(), view.time_ms()))?;
+        let hdfs = hdfs?;
+        let registered = Vec::from_iter(datanodes.datanodes(now).into_iter().map(Registered::from));
+        let comparison = Comparison {
+            hdfs: hdfs.as_ref(),
+            registered: &registered,
+            planned_service: &|node| datanodes.planned_service(node),
+            under_replicated: datanodes.move_counts().under_replicated,
+            now_ms: server.clock().time(time_ms),
+        };
+        Ok(Self {
+            unconfirmed_seals: unconfirmed.map(|(name, _)| name.clone()).collect(),
+            doubts: comparison.doubts(accepted),
+        })
+    }
+
+    /// Describes `others` and these obstacles.
+    fn sentences(&self, others: &[Obstacle]) -> Vec<String> {
+        let seals = self.unconfirmed_seals.iter().map(|name| seals::unconfirmed(name));
+        let doubts = self.doubts.iter().map(Doubt::to_string);
+        others.iter().map(Obstacle::to_string).chain(seals).chain(doubts).collect()
+    }
+}
+
+fn term(node: &Replica) -> u64 {
+    node.role().borrow().term
+}
 
 fn observe(server: &ServerState, node: &Replica) -> Result<Option<(MoveIn, Facts)>, RowsError> {
     node.view(|view| {
@@ -30,7 +87,7 @@ fn observe(server: &ServerState, node: &Replica) -> Result<Option<(MoveIn, Facts
 
 fn reporting_datanodes(server: &ServerState) -> u64 {
     let datanodes = server.datanodes().datanodes(Instant::now());
-    datanodes.iter().filter(|own| own.is_live && own.is_reported).count() as u64
+    datanodes.iter().filter(|own| !is_stale(own) && own.is_reported).count() as u64
 }
 
 /// Returns the state that this server has applied; `None`: the namespace is not from HDFS.
@@ -43,6 +100,7 @@ pub(super) fn status(
     let now_ms = server.clock().time(time_ms);
     let counts = server.datanodes().move_counts();
     let obstacles = record.obstacles(&facts, Accepted::default());
+    let present = Present::observe(server, node, (&record, &facts), &BTreeSet::new())?;
     Ok(Some(MoveInStatus {
         phase: record.phase,
         importing: facts.is_importing,
@@ -59,16 +117,21 @@ pub(super) fn status(
         data_nodes: reporting_datanodes(server),
         missing_blocks: facts.missing_blocks,
         under_replicated_blocks: counts.under_replicated,
-        obstacles: obstacles.iter().map(Obstacle::to_string).collect(),
+        obstacles: present.sentences(&obstacles),
+        acceptable: present.doubts.iter().map(|doubt| doubt.kind.name().to_owned()).collect(),
+        unconfirmed_seals: present.unconfirmed_seals,
         held_blocks: counts.held_blocks,
         held_bytes: counts.held_bytes,
     }))
 }
 
+fn internal(error: impl ToString) -> AdminError {
+    AdminError::new(ErrorCode::Internal, error.to_string())
+}
+
 fn found<T>(read: Result<Option<T>, RowsError>) -> Result<T, AdminError> {
     let message = "this cluster has not imported an HDFS; see `metactl move-in import`";
-    read.map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?
-        .ok_or_else(|| AdminError::new(ErrorCode::Conflict, message))
+    read.map_err(internal)?.ok_or_else(|| AdminError::new(ErrorCode::Conflict, message))
 }
 
 /// `GET /v1/move-in`.
@@ -82,7 +145,38 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<MoveInStatus>, 
 pub async fn seal(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
     let SealRequest { name_node, txid, configured } = parse(&body)?;
     let seal = txid.map_or(Seal::Gone, |txid| Seal::Directories { txid });
-    admin.propose(Op::MoveIn(MoveOp::Seal { name_node, seal, configured })).await
+    let (name, term, now) = (name_node.clone(), term(admin.node()?), Instant::now());
+    let done = admin.propose(Op::MoveIn(MoveOp::Seal { name_node, seal, configured })).await?;
+    admin.server.seals().confirm(name, term, now);
+    Ok(done)
+}
+
+/// `PUT /v1/move-in/datanodes`. After the takeover it changes nothing.
+pub async fn put_datanodes(
+    State(admin): State<AdminState>,
+    body: Bytes,
+) -> Result<Json<Done>, AdminError> {
+    let nodes: Vec<HdfsDataNode> = parse(&body)?;
+    let has_long_name = |own: &HdfsDataNode| {
+        let mut names = [&own.name, &own.address].into_iter().chain(&own.uuid).chain(&own.rack);
+        names.any(|name| name.len() > MAX_NAME)
+    };
+    if nodes.len() > MAX_DATANODES || nodes.iter().any(has_long_name) {
+        let message =
+            format!("the list may have {MAX_DATANODES} DataNodes, with names of {MAX_NAME} bytes");
+        return Err(AdminError::new(ErrorCode::BadRequest, message));
+    }
+    let node = admin.node()?;
+    node.read().await?;
+    let read = node.view(|view| (view.move_in(), view.hdfs_datanodes(), view.time_ms()));
+    let (record, stored, time_ms) = read.map_err(internal)?;
+    let due_ms = admin.server.clock().time(time_ms).saturating_sub(RENEW_MS);
+    if record.map_err(internal)?.is_some_and(|own| own.phase != Phase::Following)
+        || stored.map_err(internal)?.is_some_and(|own| own.nodes == nodes && own.listed_ms > due_ms)
+    {
+        return Ok(done(node.applied_index()));
+    }
+    admin.propose(Op::MoveIn(MoveOp::ListDataNodes(nodes))).await
 }
 
 /// `POST /v1/move-in/unseal`.
@@ -116,23 +210,40 @@ pub async fn unseal(
     admin.propose(Op::MoveIn(MoveOp::Unseal { name_node })).await
 }
 
+/// Counts the blocks that only stale DataNodes have; `None`: reports may still bring them. To
+/// accept such a DataNode is not to accept their loss.
+async fn silent_blocks(admin: &AdminState) -> Result<Option<u64>, AdminError> {
+    let (server, node, now) = (admin.server.clone(), admin.node()?.clone(), Instant::now());
+    if !server.datanodes().datanodes(now).iter().any(|own| own.is_live && is_stale(own)) {
+        return Ok(Some(0));
+    }
+    let count = move || -> Result<Option<AbsentBlocks>, RowsError> {
+        node.view(|view| server.datanodes().with_silent_blocks(AbsentBlocks::default(), view, now))?
+    };
+    let absent = tokio::task::spawn_blocking(count).await.map_err(internal)?.map_err(internal)?;
+    Ok(absent.map(|absent| absent.missing))
+}
+
 /// `POST /v1/move-in/take-over`.
 pub async fn take_over(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<Json<Done>, AdminError> {
-    let TakeOverRequest { missing_in_hdfs, orphan_newer_blocks } = parse(&body)?;
+    let TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, accept } = parse(&body)?;
     let accepted = Accepted { missing_blocks: missing_in_hdfs, newer_blocks: orphan_newer_blocks };
     let node = admin.node()?;
     node.read().await?;
+    let silent = silent_blocks(&admin).await?;
     let (index, deadline) = (node.applied_index(), Instant::now() + COUNT_TIMEOUT);
     let (obstacles, reported) = loop {
         let is_counted = admin.server.datanodes().move_counts().index >= index;
         let (record, mut facts) = found(observe(&admin.server, node))?;
-        facts.missing_blocks.take_if(|_| !is_counted);
+        let counts = facts.missing_blocks.zip(silent).filter(|_| is_counted);
+        facts.missing_blocks = counts.map(|(missing, silent)| missing + silent);
         let obstacles = record.obstacles(&facts, accepted);
         if !obstacles.contains(&Obstacle::Counting) || Instant::now() >= deadline {
-            break (obstacles, facts.reported);
+            let present = Present::observe(&admin.server, node, (&record, &facts), &accept);
+            break (present.map_err(internal)?.sentences(&obstacles), facts.reported);
         }
         tokio::time::sleep(COUNT_INTERVAL).await;
     };

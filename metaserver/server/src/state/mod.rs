@@ -43,6 +43,7 @@ use self::security_problems::Problems;
 use self::team_directories::TeamDirectories;
 pub use crate::clock::now_ms;
 use crate::clock::{Clock, Stamp};
+use crate::cutover::seals::Confirmations;
 use crate::damage::halted::Halted;
 use crate::damage::verifier::Verifier;
 use crate::replica::{Applied, Replica};
@@ -66,6 +67,7 @@ pub struct ServerState {
     exceeded_limits: parking_lot::Mutex<Vec<ExceededLimit>>,
     verdict: parking_lot::Mutex<Option<Verdict>>,
     move_problem: parking_lot::Mutex<Option<String>>,
+    seals: Confirmations,
     clock: Clock,
     verifier: Arc<Verifier>,
     peers: Peers,
@@ -125,6 +127,7 @@ impl ServerState {
             exceeded_limits: parking_lot::Mutex::default(),
             verdict: parking_lot::Mutex::default(),
             move_problem: parking_lot::Mutex::default(),
+            seals: Confirmations::default(),
             clock: Clock::default(),
             verifier: Arc::default(),
             notice: Notice::default(),
@@ -155,6 +158,10 @@ impl ServerState {
     /// The status of an upload or a restore that runs on this server.
     pub fn backup(&self) -> &Arc<LiveStatus> {
         &self.backup
+    }
+
+    pub(crate) fn seals(&self) -> &Confirmations {
+        &self.seals
     }
 
     pub(crate) fn block_backup(&self) -> &block_backup::BlockBackup {

@@ -46,7 +46,12 @@ fn following(status: &MoveInStatus) -> Vec<(&'static str, String)> {
         ("Blocks", format!("{blocks}; reports from {}", counted(status.data_nodes, "DataNode"))),
     ];
     lines.extend(status.name_nodes.iter().map(|(name, is_sealed)| {
-        ("NameNode", format!("{name} is {}", if *is_sealed { "sealed" } else { "not sealed" }))
+        let state = match (is_sealed, status.unconfirmed_seals.contains(name)) {
+            (true, false) => "is sealed",
+            (true, true) => "has an unconfirmed seal",
+            (false, _) => "is not sealed",
+        };
+        ("NameNode", format!("{name} {state}"))
     }));
     let is_ready = status.obstacles.is_empty();
     let verdict =

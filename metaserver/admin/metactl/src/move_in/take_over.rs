@@ -21,6 +21,10 @@ pub struct Options {
     /// orphans. Only for a cluster that was restored from before its own takeover.
     #[arg(long)]
     orphan_newer_blocks: bool,
+    /// Accepts an obstacle about DataNodes: the HOST:PORT of one DataNode, or the name that the
+    /// status gives for all of them. It can be repeated.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    accept: Vec<String>,
 }
 
 pub async fn run(
@@ -28,14 +32,15 @@ pub async fn run(
     options: Options,
     output: Output,
 ) -> anyhow::Result<String> {
-    let Options { missing_in_hdfs, orphan_newer_blocks } = options;
+    let Options { missing_in_hdfs, orphan_newer_blocks, accept } = options;
+    let accept = accept.into_iter().collect();
     let (_, leader) = cluster.wait_for_leader().await?;
     let status = leader.move_in().await?;
     // The leader names the NameNodes that have no seal.
     if status.phase == MovePhase::Following && status.name_nodes.values().all(|sealed| *sealed) {
         check_none_runs(&status).await?;
     }
-    leader.take_over(&TakeOverRequest { missing_in_hdfs, orphan_newer_blocks }).await?;
+    leader.take_over(&TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, accept }).await?;
     output.confirm(
         "The cluster has taken over from HDFS. Remove the NameNodes from the configuration of all \
          DataNodes and clients.\n"

@@ -4,6 +4,8 @@ use std::time::Instant;
 
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::move_in::Facts;
+use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
+use metafs_namespace::settings::Service;
 use metafs_namespace::{Action, Rows, RowsError, View};
 
 use super::Datanodes;
@@ -27,6 +29,16 @@ impl Datanodes {
     /// Returns the counts. A server that does not lead has none.
     pub fn move_counts(&self) -> MoveCounts {
         self.state.read().leadership.as_ref().map(|own| own.move_counts).unwrap_or_default()
+    }
+
+    /// Returns the state that a DataNode of HDFS would get if it registered.
+    pub fn planned_service(&self, node: &HdfsDataNode) -> Service {
+        let state = self.state.read();
+        let with_ports = [node.name.as_str(), node.address.as_str()];
+        let hosts = with_ports.map(|name| name.rsplit_once(':').map_or(name, |(host, _)| host));
+        let names = with_ports.into_iter().chain(hosts);
+        let mut services = names.filter_map(|name| Some(state.settings.hosts.get(name)?.service));
+        services.find(|service| *service != Service::InService).unwrap_or_default()
     }
 
     /// Returns what decides about the takeover, beside the record of the move.

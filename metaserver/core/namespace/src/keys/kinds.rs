@@ -160,6 +160,8 @@ kinds! {
         /// Key of a row that is true once the tokens of HDFS are loaded, and false if they are
         /// given up; see [`crate::move_in::hdfs_tokens`].
         HDFS_TOKENS_KEY = b"\x00hdfstokens", Cluster;
+        /// Key of [`crate::move_in::hdfs_datanodes::HdfsDataNodes`].
+        HDFS_DATANODES_KEY = b"\x00hdfsdatanodes", Cluster;
         /// Prefix of the keys of the accounts of [`crate::user_limits`].
         ACCOUNT_PREFIX = b"\x00account", Cluster;
         /// Prefix of the keys of the retry cache.

@@ -6,6 +6,7 @@
 
 pub mod build;
 pub mod follow;
+pub mod hdfs_datanodes;
 pub mod hdfs_tokens;
 pub mod later_image;
 mod ops;
@@ -15,6 +16,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use self::hdfs_datanodes::HdfsDataNode;
 use crate::blocks::block_ids::{Counters, MIN_GAP};
 
 /// Limit of the NameNodes of a nameservice. HDFS recommends at most five.
@@ -88,6 +90,8 @@ pub enum MoveOp {
         reported: Counters,
     },
     Finalize,
+    /// Replaces the list of the DataNodes of HDFS.
+    ListDataNodes(Vec<HdfsDataNode>),
 }
 
 /// What prevents the takeover.

@@ -34,6 +34,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             MoveOp::TakeOver { reported } => self.take_over(*reported)?,
             MoveOp::Finalize => self.finalize_move()?,
+            MoveOp::ListDataNodes(nodes) => self.list_hdfs_datanodes(nodes)?,
         }
         Ok(Reply::Done)
     }
@@ -131,7 +132,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(self.set_move_in(&record)?)
     }
 
-    /// Changes only the record, the block pool and the state.
+    /// Changes only the records of the move, the block pool and the state.
     fn take_over(&mut self, reported: Counters) -> Result<(), Failure> {
         let record = self.move_in()?;
         if record.phase != Phase::Following {
@@ -145,6 +146,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         // DataNodes obey the server with the highest transaction id.
         self.state.state_id_base = self.state.state_id_base.max(record.txid);
         self.set_move_in(&MoveIn { phase: Phase::TakenOver, ..record })?;
+        self.forget_hdfs_datanodes()?;
         // Writers have renewed their leases in HDFS.
         self.state.leases_restarted_ms = self.now();
         self.skip_inodes();

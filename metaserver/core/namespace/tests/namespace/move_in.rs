@@ -188,6 +188,17 @@ fn the_takeover_works_once_and_holds_the_blocks_of_hdfs_until_the_end() {
 }
 
 #[test]
+fn the_list_of_datanodes_stays_until_the_takeover() {
+    let mut fs = with_a_file();
+    fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
+    fs.apply(Op::MoveIn(MoveOp::ListDataNodes(vec![Default::default()]))).unwrap();
+    seal_all(&mut fs);
+    assert_eq!(fs.view().hdfs_datanodes().unwrap().unwrap().nodes.len(), 1);
+    take_over(&mut fs).unwrap();
+    assert_eq!(fs.view().hdfs_datanodes().unwrap(), None);
+}
+
+#[test]
 fn exports_and_backups_continue_in_the_same_phase() {
     let mut fs = with_a_file();
     seal_all(&mut fs);

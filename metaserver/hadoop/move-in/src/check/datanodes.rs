@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
+use metafs_namespace::settings::Service;
 use metafs_types::MAX_DATANODE_REPLICAS;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::finding::{Finding, Findings};
 
@@ -28,6 +30,7 @@ pub struct DataNodes {
 #[serde(rename_all = "camelCase", default)]
 struct DataNode {
     version: Option<String>,
+    uuid: Option<String>,
     /// `IP:PORT`.
     xferaddr: Option<String>,
     /// The rack. Older NameNodes leave it out.
@@ -54,6 +57,18 @@ impl DataNodes {
         Ok(Self { live: nodes("LiveNodes")?, dead: nodes("DeadNodes")? })
     }
 
+    /// What the takeover compares with the DataNodes of the cluster.
+    pub fn list(&self) -> Vec<HdfsDataNode> {
+        let live = self.live.iter().map(|(name, node)| node.listed(name, true));
+        live.chain(self.dead.iter().map(|(name, node)| node.listed(name, false))).collect()
+    }
+
+    /// The shell command that gives a cluster [`Self::list`].
+    pub(super) fn list_command(&self) -> String {
+        let nodes = Vec::from_iter(self.list().iter().map(|node| json!(node).to_string()));
+        format!("metactl move-in datanodes - <<'END'\n[{}]\nEND", nodes.join(",\n"))
+    }
+
     /// The lines of a shell script that gives a cluster the racks and the states of the DataNodes.
     pub(super) fn commands(&self) -> Vec<String> {
         let mut commands = Vec::new();
@@ -73,6 +88,23 @@ impl DataNodes {
 }
 
 impl DataNode {
+    fn listed(&self, name: &str, is_live: bool) -> HdfsDataNode {
+        let may_stop = matches!(self.admin_state.as_str(), "Decommissioned" | "In Maintenance");
+        HdfsDataNode {
+            name: name.to_owned(),
+            address: self.xferaddr.as_deref().unwrap_or(name).to_owned(),
+            uuid: self.uuid.clone().filter(|uuid| !uuid.is_empty()),
+            // A dead one may only be a line of the host file, whose rack was never looked up.
+            rack: self.location.clone().filter(|_| is_live),
+            service: match (self.is_leaving(), self.admin_state.contains("Maintenance")) {
+                (true, _) => Service::Decommission,
+                (false, true) => Service::Maintenance,
+                (false, false) => Service::InService,
+            },
+            is_needed: is_live && !may_stop,
+        }
+    }
+
     fn is_leaving(&self) -> bool {
         self.decommissioned || self.admin_state.starts_with("Decommission")
     }

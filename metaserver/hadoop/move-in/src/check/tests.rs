@@ -274,6 +274,19 @@ fn a_datanode_with_too_many_replicas_stops_the_move() {
 }
 
 #[test]
+fn the_list_for_the_takeover_needs_only_datanodes_on_which_hdfs_counts() {
+    let node = |state: &str| json!({ "adminState": state });
+    let live = json!({
+        "a:1": node("In Service"), "b:1": node("Decommission In Progress"),
+        "c:1": node("Decommissioned"), "d:1": node("In Maintenance"),
+    });
+    let all = datanodes(live, json!({ "e\nEND\n:1": node("In Service") }));
+    let needed = Vec::from_iter(all.list().iter().map(|node| node.is_needed));
+    assert_eq!(needed, [true, true, false, false, false]);
+    assert_eq!(all.list_command().lines().position(|line| line == "END"), Some(6));
+}
+
+#[test]
 fn racks_and_states_become_quoted_commands() {
     let live = json!({
         "a:1": { "xferaddr": "10.0.0.1:1", "location": "/it's $(x)", "adminState": "In Service" },

@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use metafs_namespace::follow::Edits;
 use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
+use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
 use metafs_namespace::move_in::later_image::LaterImage;
 use reqwest::Method;
 
@@ -27,6 +28,11 @@ impl Client {
     /// Forgets the seal of a NameNode. It fails after the takeover.
     pub async fn unseal(&self, request: &UnsealRequest) -> Result<Done, ClientError> {
         self.call(Method::POST, "/v1/move-in/unseal", Some(request)).await
+    }
+
+    /// Replaces the list of the DataNodes of HDFS, which the takeover compares.
+    pub async fn put_hdfs_datanodes(&self, nodes: &[HdfsDataNode]) -> Result<Done, ClientError> {
+        self.call(Method::PUT, "/v1/move-in/datanodes", Some(&nodes)).await
     }
 
     /// Makes the cluster serve in place of HDFS. The error lists all obstacles.

@@ -1,0 +1,51 @@
+//! Decides which recorded seals still count.
+//!
+//! A seal can be taken off while the cluster does not answer. So it counts only for minutes after
+//! `metactl move-in seal` has seen it, and only for a leader that has led ever since.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+const VALID_MINUTES: u64 = 5;
+
+/// The term and the time in which the seal of each NameNode was last seen.
+#[derive(Debug, Default)]
+pub(crate) struct Confirmations(parking_lot::Mutex<BTreeMap<String, (u64, Instant)>>);
+
+impl Confirmations {
+    pub(crate) fn confirm(&self, name_node: String, term: u64, now: Instant) {
+        self.0.lock().insert(name_node, (term, now));
+    }
+
+    pub(crate) fn has(&self, name_node: &str, term: u64, now: Instant) -> bool {
+        let valid = Duration::from_secs(60 * VALID_MINUTES);
+        self.0.lock().get(name_node).is_some_and(|(own, time)| *own == term && now < *time + valid)
+    }
+}
+
+/// Describes the obstacle, which cannot be accepted.
+pub(crate) fn unconfirmed(name_node: &str) -> String {
+    format!(
+        "The seal of the NameNode {name_node} is not confirmed: it is older than {VALID_MINUTES} \
+         minutes, or than the last election. The NameNode may have run since. Repeat its `metactl \
+         move-in seal`"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seal_counts_for_minutes_and_in_one_term_until_it_is_confirmed_again() {
+        let (seals, start) = (Confirmations::default(), Instant::now());
+        let [soon, late] = [299, 300].map(|seconds| start + Duration::from_secs(seconds));
+        seals.confirm("nn1".into(), 3, start);
+        assert!(seals.has("nn1", 3, soon));
+        assert!(!seals.has("nn2", 3, soon));
+        assert!(!seals.has("nn1", 4, soon));
+        assert!(!seals.has("nn1", 3, late));
+        seals.confirm("nn1".into(), 4, late);
+        assert!(seals.has("nn1", 4, late));
+    }
+}
