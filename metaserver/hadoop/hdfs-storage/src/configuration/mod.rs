@@ -1,12 +1,14 @@
 //! Reads Hadoop's XML configuration with the result that a NameNode gets from it.
 //!
 //! - `xml` reads the files, with their includes. `encoding` and `entities` help it.
+//! - `answer` reads what a daemon's `/conf` returns.
 //! - `deprecated` has the former names of keys, and `variables` replaces `${...}`.
 //! - `values` parses numbers, sizes, times and lists.
 //! - `namenodes` finds the NameNodes of a nameservice, and their directories.
 //!
 //! Only local files are read, never a URL.
 
+mod answer;
 mod deprecated;
 mod encoding;
 mod entities;
@@ -53,6 +55,17 @@ impl Error {
     }
 }
 
+/// What has written a configuration.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Origin {
+    #[default]
+    Unknown,
+    /// It writes other files for clients than for NameNodes.
+    ClouderaManager,
+    /// A running daemon, as its answer to `/conf`.
+    Answer,
+}
+
 /// The keys of a configuration directory. It has no `Debug`, because values can be passwords.
 #[derive(Clone)]
 pub struct Configuration {
@@ -60,14 +73,22 @@ pub struct Configuration {
     values: BTreeMap<String, String>,
     environment: Environment,
     missing_includes: Vec<PathBuf>,
+    /// The keys of `values` that a daemon has from Hadoop's defaults.
+    defaults: BTreeSet<String>,
+    origin: Origin,
 }
 
 impl Configuration {
-    /// Reads `core-site.xml` and `hdfs-site.xml`. One of them may be missing.
+    /// Reads `core-site.xml` and `hdfs-site.xml`. One of them may be missing. A file in place of
+    /// the directory is a saved answer of `/conf`.
     ///
     /// # Errors
     /// A file or one of its includes cannot be read, or is no configuration.
     pub fn read(directory: &Path, environment: &Environment) -> Result<Self, Error> {
+        if directory.is_file() {
+            let source = directory.to_string_lossy();
+            return Self::from_answer(&xml::load(directory)?, &source, environment);
+        }
         let mut files = Vec::new();
         for path in FILES.map(|name| directory.join(name)) {
             // A link without a target is an error, and not a missing file.
@@ -83,8 +104,8 @@ impl Configuration {
             let problem = "it is no directory with a core-site.xml or an hdfs-site.xml";
             return Err(Error::file(directory, problem));
         }
-        let xml::Contents { properties, missing_includes } = xml::read(directory, &files)?;
-        Ok(Self { missing_includes, ..Self::merge(properties, environment.clone()) })
+        let xml::Contents { properties, missing_includes, origin } = xml::read(directory, &files)?;
+        Ok(Self { missing_includes, origin, ..Self::merge(properties, environment.clone()) })
     }
 
     /// A configuration with these keys and values, and an empty environment.
@@ -93,6 +114,7 @@ impl Configuration {
             name: name.to_owned(),
             value: Some(value.to_owned()),
             is_final: false,
+            is_default: false,
         });
         Self::merge(properties, Environment::default())
     }
@@ -102,7 +124,7 @@ impl Configuration {
         environment: Environment,
     ) -> Self {
         let (mut values, mut finals) = (BTreeMap::new(), BTreeSet::new());
-        for xml::Property { name, value, is_final } in properties {
+        for xml::Property { name, value, is_final, .. } in properties {
             let key = deprecated::present_name(&name);
             if let Some(value) = value.filter(|_| !finals.contains(key)) {
                 values.insert(key.to_owned(), value);
@@ -111,12 +133,27 @@ impl Configuration {
                 finals.insert(key.to_owned());
             }
         }
-        Self { values, environment, missing_includes: Vec::new() }
+        Self {
+            values,
+            environment,
+            missing_includes: Vec::new(),
+            defaults: BTreeSet::new(),
+            origin: Origin::Unknown,
+        }
     }
 
     /// The keys that the files give a value, in order, and by their present names.
     pub fn keys(&self) -> impl Iterator<Item = &str> {
-        self.values.keys().map(String::as_str)
+        self.values.keys().map(String::as_str).filter(|key| self.sets(key))
+    }
+
+    /// Whether `key` is one of [`Self::keys`], and so has more than Hadoop's default.
+    pub fn sets(&self, key: &str) -> bool {
+        self.values.contains_key(key) && !self.defaults.contains(key)
+    }
+
+    pub fn origin(&self) -> Origin {
+        self.origin
     }
 
     /// Included files that do not exist here, and whose fallbacks were read instead.

@@ -163,6 +163,7 @@ impl Configuration {
             let mut names = of_namenode.into_iter().chain([format!("{key}.{nameservice}")]);
             if let Some(value) = names.find_map(|name| self.values.get(&name)) {
                 own.values.insert(key.to_owned(), value.clone());
+                own.defaults.remove(key);
             }
         }
         own.values.insert("dfs.nameservice.id".to_owned(), nameservice.to_owned());

@@ -277,3 +277,31 @@ fn the_address_of_a_namenode_has_hadoops_default_port() {
         assert_eq!(configuration.nameservice(None).unwrap().namenodes[0].rpc_address, address);
     }
 }
+
+#[test]
+fn a_saved_answer_lists_no_defaults_and_a_site_file_alone_is_refused() {
+    let directory = tempfile::tempdir().unwrap();
+    let read = |name: &str, body: &str| {
+        let path = directory.path().join(name);
+        std::fs::write(&path, site(body)).unwrap();
+        Configuration::read(&path, &Environment::default()).map_err(|error| error.to_string())
+    };
+    let default = "<property><name>a</name><value>nn</value><source>core-default.xml</source>\
+                   </property>";
+    let body =
+        property("fs.defaultFS", "hdfs://${a}") + &property("fs.default.name", "x") + default;
+    assert_eq!(all(&read("conf", &body).unwrap()), ["fs.defaultFS=hdfs://nn"]);
+    for (name, body, expected) in [
+        ("core-site.xml", body.as_str(), "no whole answer"),
+        ("one-key", default, "no whole answer"),
+        ("includes", r#"<xi:include href="conf"/>"#, "other elements"),
+    ] {
+        assert!(read(name, body).is_err_and(|error| error.contains(expected)), "{name}");
+    }
+}
+
+#[test]
+fn the_name_of_the_user_comes_from_the_accounts() {
+    let accounts = "root:x:0:7::/:/bin/sh\nhdfs:x:7:0::/:/bin/sh\n";
+    assert_eq!([7, 8].map(|uid| variables::user_name(accounts, uid)), ["hdfs", "?"]);
+}

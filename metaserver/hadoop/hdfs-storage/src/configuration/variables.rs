@@ -21,9 +21,15 @@ pub struct Environment {
 
 impl Environment {
     pub fn of_process() -> Self {
-        Self::new(std::env::vars_os().filter_map(|(name, value)| {
+        let mut environment = Self::new(std::env::vars_os().filter_map(|(name, value)| {
             Some((name.into_string().ok()?, value.into_string().ok()?))
-        }))
+        }));
+        // Containers often lack USER.
+        environment.properties.entry("user.name".into()).or_insert_with(|| {
+            let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
+            user_name(&accounts, rustix::process::getuid().as_raw()).to_owned()
+        });
+        environment
     }
 
     /// System properties come from the options `-D` in these variables, and from `USER` and `HOME`.
@@ -50,6 +56,13 @@ impl Environment {
         };
         Some(value.unwrap_or(default))
     }
+}
+
+/// The name of `uid` in the text of `/etc/passwd`. As in Java, a user without an account is `?`.
+pub(super) fn user_name(accounts: &str, uid: u32) -> &str {
+    let uid = uid.to_string();
+    let own = accounts.lines().find(|line| line.split(':').nth(2) == Some(uid.as_str()));
+    own.and_then(|line| line.split(':').next()).unwrap_or("?")
 }
 
 pub struct Expanded {
