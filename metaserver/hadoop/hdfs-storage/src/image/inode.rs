@@ -127,7 +127,8 @@ impl Strings {
         let body = Body::File(File {
             replication: stored.replication.try_into().map_err(|_| invalid(id, "replication"))?,
             atime: stored.atime,
-            block_size: stored.block_size,
+            // Old releases wrote 0, which a NameNode reads as 1.
+            block_size: stored.block_size.max(1),
             blocks: stored.blocks,
             host: stored.writer.as_ref().and_then(|writer| writer.host.parse().ok()),
             holder: stored.writer.map(|writer| writer.holder),

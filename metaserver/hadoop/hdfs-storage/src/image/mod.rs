@@ -10,6 +10,7 @@ mod messages;
 mod parents;
 mod secrets;
 mod section;
+mod snappy;
 mod snapshots;
 mod strings;
 mod writer;
@@ -70,7 +71,8 @@ pub enum Problem {
     Layout(i32),
     #[error(
         "the image is compressed with {0:?}. Set dfs.image.compression.codec to \
-         org.apache.hadoop.io.compress.DefaultCodec or GzipCodec, and save the namespace again"
+         org.apache.hadoop.io.compress.DefaultCodec, GzipCodec or SnappyCodec, and save the \
+         namespace again"
     )]
     Codec(String),
     #[error("the image is damaged: {0}")]

@@ -9,6 +9,7 @@ use prost::Message;
 
 use super::Problem;
 use super::messages::Place;
+use super::snappy::SnappyBlocks;
 
 /// The limit of most records, bytes. An inode with 10,000 blocks needs a tenth of it.
 pub const USUAL_RECORD: u64 = 4 << 20;
@@ -21,6 +22,7 @@ pub enum Codec {
     None,
     Zlib,
     Gzip,
+    Snappy,
 }
 
 impl Codec {
@@ -30,6 +32,7 @@ impl Codec {
             _ if class.is_empty() => Ok(Self::None),
             Some("DefaultCodec" | "DeflateCodec") => Ok(Self::Zlib),
             Some("GzipCodec") => Ok(Self::Gzip),
+            Some("SnappyCodec") => Ok(Self::Snappy),
             _ => Err(Problem::Codec(class.to_owned())),
         }
     }
@@ -91,6 +94,7 @@ impl<'a> Section<'a> {
             Codec::Gzip if length > 0 => {
                 Box::new(MultiGzDecoder::new(BufReader::with_capacity(BUFFER, range)))
             }
+            Codec::Snappy => Box::new(SnappyBlocks::new(BufReader::with_capacity(BUFFER, range))),
             _ => Box::new(range),
         };
         // Readers keep most sections in memory, and no real one compresses so well.
@@ -199,6 +203,14 @@ mod tests {
         let mut stored = Vec::new();
         match codec {
             Codec::None => stored.write_all(plain),
+            Codec::Snappy => {
+                stored.extend((plain.len() as u32).to_be_bytes());
+                plain.chunks(200).try_for_each(|chunk| {
+                    let packed = snap::raw::Encoder::new().compress_vec(chunk).unwrap();
+                    stored.extend((packed.len() as u32).to_be_bytes());
+                    stored.write_all(&packed)
+                })
+            }
             Codec::Zlib => ZlibEncoder::new(&mut stored, Compression::best()).write_all(plain),
             Codec::Gzip => GzEncoder::new(&mut stored, Compression::best()).write_all(plain),
         }
@@ -224,7 +236,7 @@ mod tests {
 
     #[test]
     fn a_section_is_a_series_of_streams_and_none_may_be_cut() {
-        for codec in [Codec::None, Codec::Zlib, Codec::Gzip] {
+        for codec in [Codec::None, Codec::Zlib, Codec::Gzip, Codec::Snappy] {
             let streams = [record(5), Vec::new(), record(300)].map(|it| compress(codec, &it));
             let stored = streams.concat();
             assert_eq!(count(codec, &stored), Ok(2));
@@ -238,6 +250,9 @@ mod tests {
     fn a_huge_record_or_expansion_is_refused() {
         let error = count(Codec::None, &[0xff, 0xff, 0xff, 0xff, 0x0f]).unwrap_err();
         assert!(error.contains("has a record of 4294967295 bytes"), "{error}");
+        for huge in [&[0xff; 8][..], b"\xff\xff\xff\xff\0\0\0\x05\xff\xff\xff\xff\x07"] {
+            assert!(count(Codec::Snappy, huge).unwrap_err().contains("cannot be decompressed"));
+        }
         let bomb = compress(Codec::Zlib, &record(1 << 20)).repeat(8);
         assert!(count(Codec::Zlib, &bomb).unwrap_err().contains("expands to over 100 times"));
     }
