@@ -51,6 +51,11 @@ pub async fn run(
     output: Output,
 ) -> anyhow::Result<String> {
     let cluster = &cluster.with_all_members().await?;
+    let servers = cluster.all_servers().await?;
+    anyhow::ensure!(
+        servers.iter().flat_map(|it| &it.status).any(|status| status.cluster_id.is_some()),
+        "the servers have not formed a cluster yet, so nothing can move out"
+    );
     match command {
         Command::Status => {
             let status = status::get(cluster).await?;
