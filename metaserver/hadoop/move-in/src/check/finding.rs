@@ -74,6 +74,8 @@ impl std::fmt::Display for Finding {
 pub struct Findings {
     /// Each of them stops the move.
     pub obstacles: Vec<Finding>,
+    /// The obstacles that a person has accepted.
+    pub accepted: Vec<Finding>,
     /// What is lost or changes, and what the administrator must add.
     pub warnings: Vec<Finding>,
 }
@@ -86,6 +88,22 @@ impl Findings {
     /// For what would lock users out or let others in. `--accept CODE` accepts it.
     pub(super) fn stop_unless_accepted(&mut self, finding: Finding) {
         self.stop(Finding { acceptable: true, ..finding });
+    }
+
+    pub(super) fn accept(&mut self, codes: &[String]) {
+        let is_accepted =
+            |it: &mut Finding| it.acceptable && codes.iter().any(|code| code == it.code);
+        self.accepted.extend(self.obstacles.extract_if(.., is_accepted));
+        let unused = codes.iter().filter(|code| self.accepted.iter().all(|it| it.code != **code));
+        let finding = Finding::new(
+            "NotAccepted",
+            "These names have no effect: there is no such obstacle, or it cannot be accepted",
+            "Remove them from --accept",
+        )
+        .of(unused);
+        if finding.count > 0 {
+            self.warn(finding);
+        }
     }
 
     pub(super) fn warn(&mut self, finding: Finding) {

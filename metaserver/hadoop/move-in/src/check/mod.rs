@@ -2,6 +2,7 @@
 //!
 //! - [`obstacle`] says what metafs cannot take over, and `survey` looks for it in an image, with
 //!   `inodes` and `path_lengths`. `later_edits` looks in the edits after the image.
+//! - `namenodes` decides whether the configuration is that of the NameNodes.
 //! - `plan` translates Hadoop's configuration, and `keys` accounts for the keys that are left.
 //! - `datanodes` checks the versions of the DataNodes, and `sizes` sizes the servers.
 //! - `tokens` finds the delegation tokens that do not carry over.
@@ -11,6 +12,7 @@ mod finding;
 mod inodes;
 mod keys;
 mod later_edits;
+mod namenodes;
 pub mod obstacle;
 mod path_lengths;
 mod plan;
@@ -21,6 +23,8 @@ mod survey_tests;
 #[cfg(test)]
 mod tests;
 mod tokens;
+#[cfg(test)]
+mod verdict_tests;
 
 use metafs_hdfs_storage::configuration::{Configuration, Error, Nameservice};
 use serde::Serialize;
@@ -57,12 +61,20 @@ pub struct Report {
     pub files: Vec<File>,
 }
 
+impl Report {
+    /// Accepts the obstacles with these codes, as far as a person may.
+    pub fn accept(&mut self, codes: &[String]) {
+        self.findings.accept(codes);
+        self.possible = self.findings.obstacles.is_empty();
+    }
+}
+
 /// # Errors
 /// A value that is needed cannot be parsed, or has a variable without a value.
 pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
     let Hdfs { survey, configuration, nameservice, datanodes, superuser } = *hdfs;
     let mut findings = survey.findings.clone();
-    check_edits_directories(configuration, nameservice, &mut findings)?;
+    namenodes::check(configuration, nameservice, survey.directory.as_deref(), &mut findings)?;
     let missing = configuration.missing_includes();
     if !missing.is_empty() {
         let finding = Finding::new(
@@ -96,28 +108,4 @@ pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
     let keys = keys::check(configuration, &carried, &mut findings);
     let possible = findings.obstacles.is_empty();
     Ok(Report { possible, namespace: survey.counts, sizes, findings, keys, files })
-}
-
-/// metafs follows the edits in the NameNodes' own directories. With shared edits, a NameNode goes
-/// on without a directory that has failed, and the takeover could not notice the last edits.
-fn check_edits_directories(
-    configuration: &Configuration,
-    nameservice: &Nameservice,
-    findings: &mut Findings,
-) -> Result<(), Error> {
-    for namenode in &nameservice.namenodes {
-        let own = configuration.directories(nameservice, namenode)?;
-        let is_complete = own.edits.iter().any(|local| own.required_edits.contains(local));
-        if own.edits.is_empty() || !own.shared_edits.is_empty() && !is_complete {
-            let finding = Finding::new(
-                "EditsDirectory",
-                "These NameNodes would go on if their local edits directory failed, and metafs \
-                 would miss their edits",
-                "Set dfs.namenode.edits.dir.required to the directory that metafs will follow, and \
-                 restart the NameNodes one by one",
-            );
-            findings.stop(finding.of([namenode.name()]));
-        }
-    }
-    Ok(())
 }

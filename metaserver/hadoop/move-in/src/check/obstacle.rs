@@ -31,6 +31,17 @@ pub enum Obstacle {
 }
 
 impl Obstacle {
+    /// For what an unfinished upgrade has left in a name directory.
+    pub fn of_upgrade(left: &std::path::Path) -> Self {
+        match left
+            .file_name()
+            .is_some_and(|name| name.as_encoded_bytes().starts_with(b"fsimage_rollback_"))
+        {
+            true => Self::RollingUpgrade,
+            false => Self::UnfinalizedUpgrade,
+        }
+    }
+
     /// A name for programs, which stays the same.
     pub fn code(self) -> &'static str {
         self.texts().0
@@ -105,7 +116,7 @@ impl Obstacle {
             Self::RollingUpgrade => (
                 "RollingUpgrade",
                 "A rolling upgrade of HDFS is in progress",
-                "Run `hdfs dfsadmin -rollingUpgrade finalize`",
+                "Run `hdfs dfsadmin -rollingUpgrade finalize`, and wait for the next checkpoint",
             ),
             Self::UnfinalizedUpgrade => (
                 "UnfinalizedUpgrade",

@@ -1,7 +1,7 @@
 //! Counts what an image has, and finds its obstacles with example paths.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use metafs_hdfs_storage::directory::{DirectoryError, ImageFile, NameDirectory};
 use metafs_hdfs_storage::edits::EditsError;
@@ -16,6 +16,7 @@ use super::inodes::{self, Remark};
 use super::obstacle::{self, Obstacle};
 use super::path_lengths::{name_length, near_the_limit};
 use super::{later_edits, tokens};
+use crate::convert::{self, ConvertError};
 
 /// Inodes between two reports of the progress.
 const PROGRESS_INTERVAL: usize = 1 << 16;
@@ -28,6 +29,8 @@ pub enum SurveyError {
     Image(#[from] ImageError),
     #[error(transparent)]
     Edits(#[from] EditsError),
+    #[error("cannot convert the image in {}: {}. Set TMPDIR to another directory", .0.display(), .1)]
+    Scratch(PathBuf, std::io::Error),
 }
 
 /// The size of a namespace, with what only snapshots keep.
@@ -57,6 +60,8 @@ pub struct Counts {
 pub struct Survey {
     pub counts: Counts,
     pub root_owner: String,
+    /// The name directory. `None` for an image alone.
+    pub directory: Option<PathBuf>,
     pub findings: Findings,
 }
 
@@ -77,7 +82,13 @@ impl Survey {
                 progress(format!("verifying the image: {} MiB", bytes >> 20))
             })?;
         }
-        let mut survey = Self::of(&Image::open(&file.path)?, directory.as_ref(), progress)?;
+        let image = Image::open(&file.path)?;
+        let mut survey = Self::of(&image, directory.as_ref(), progress)?;
+        survey.directory = directory.as_ref().map(|it| it.root().to_owned());
+        if survey.findings.obstacles.is_empty() {
+            let origin = directory.as_ref().map(|directory| (directory, &file));
+            survey.findings.obstacles.extend(refusal_of_import(&image, origin, progress)?);
+        }
         if directory.is_some() {
             later_edits::check(path, survey.counts.txid, &mut survey.findings, progress)?;
         }
@@ -137,6 +148,29 @@ impl Survey {
         if inode.id == ROOT {
             self.root_owner = inode.owner.to_string();
         }
+    }
+}
+
+/// Runs the conversion of the import, which also finds records that contradict each other.
+fn refusal_of_import(
+    image: &Image,
+    origin: Option<(&NameDirectory, &ImageFile)>,
+    progress: &mut dyn FnMut(String),
+) -> Result<Option<Finding>, SurveyError> {
+    let scratch = std::env::temp_dir();
+    match convert::dry_run(image, origin, &scratch, progress) {
+        Ok(()) => Ok(None),
+        Err(ConvertError::Obstacle { place, obstacle }) => {
+            Ok(Some(Finding::from(obstacle).of([place])))
+        }
+        Err(ConvertError::Refused(reason)) => {
+            let problem = "The import would refuse this image";
+            let remedy = "Remove the cause in HDFS, save a new image, and check it";
+            Ok(Some(Finding::new("ImportRefused", problem, remedy).of([reason])))
+        }
+        Err(ConvertError::Directory(error)) => Err(error.into()),
+        Err(ConvertError::Image(error)) => Err(error.into()),
+        Err(ConvertError::Io(error)) => Err(SurveyError::Scratch(scratch, error)),
     }
 }
 
@@ -268,7 +302,7 @@ fn check_directory(
     match directory.map(NameDirectory::unfinished_upgrade).transpose()? {
         Some(Some(path)) => {
             findings
-                .stop(Finding::from(Obstacle::UnfinalizedUpgrade).of([path.display().to_string()]));
+                .stop(Finding::from(Obstacle::of_upgrade(&path)).of([path.display().to_string()]));
         }
         Some(None) => {}
         None => findings.warn(Finding::new(

@@ -59,7 +59,7 @@ fn obstacles_that_are_newer_than_the_image_are_found_in_the_edits() {
 #[test]
 fn the_images_of_each_hadoop_have_no_obstacle() {
     for version in ["2.7.7", "2.10.2", "3.1.4", "3.5.0"] {
-        let Survey { counts, root_owner, findings } = survey(&sample(version)).unwrap();
+        let Survey { counts, root_owner, findings, .. } = survey(&sample(version)).unwrap();
         assert_eq!((findings.obstacles, root_owner), (vec![], "hdfs".to_owned()), "{version}");
         assert!(counts.snapshots > 0 && counts.open_files > 0, "{version}: {counts:?}");
         let codes: Vec<_> = findings.warnings.iter().map(|warning| warning.code).collect();
@@ -94,6 +94,10 @@ fn the_counts_are_those_of_the_namenode() {
 #[test]
 fn an_unfinalized_upgrade_stops_the_move_and_a_damaged_image_is_an_error() {
     let copy = copy_of("3.5.0", |_| true);
+    let rollback = copy.path().join("current/fsimage_rollback_0000000000000000001");
+    std::fs::write(&rollback, "").unwrap();
+    assert_eq!(survey(copy.path()).unwrap().findings.obstacles[0].code, "RollingUpgrade");
+    std::fs::remove_file(rollback).unwrap();
     std::fs::create_dir(copy.path().join("previous")).unwrap();
     assert_eq!(survey(copy.path()).unwrap().findings.obstacles[0].code, "UnfinalizedUpgrade");
     let image = NameDirectory::open(copy.path()).unwrap().newest_image().unwrap().path;

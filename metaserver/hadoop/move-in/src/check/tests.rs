@@ -14,7 +14,9 @@ const PLAIN: [(&str, &str); 3] = [
 
 const BLOCK_TOKENS: (&str, &str) = ("dfs.block.access.token.enable", "true");
 
-const KERBEROS: [(&str, &str); 3] = [
+const KERBEROS: [(&str, &str); 5] = [
+    ("dfs.namenode.keytab.file", "/nn.keytab"),
+    ("dfs.datanode.kerberos.principal", "dn/_HOST@R"),
     ("hadoop.security.authentication", "kerberos"),
     ("dfs.block.access.token.enable", "true"),
     ("dfs.namenode.kerberos.principal", "nn/_HOST@R"),
@@ -49,7 +51,9 @@ fn report(pairs: &[(&str, &str)], target: &Target) -> Report {
 
 fn secure_sample(target: &Target) -> Report {
     let configuration = Configuration::read(&samples().join("conf"), &Environment::default());
-    try_check(&configuration.unwrap(), target, None).unwrap()
+    let mut report = try_check(&configuration.unwrap(), target, None).unwrap();
+    report.accept(&["GroupOverrides".into()]);
+    report
 }
 
 fn codes(findings: &[Finding]) -> Vec<&str> {
@@ -139,7 +143,6 @@ fn keys_that_metafs_cannot_honour_stop_the_move() {
         (with_kerberos((BLOCK_TOKENS.0, "false")), &["BlockTokens"]),
         (vec![BLOCK_TOKENS, (algorithm, "HmacSHA256")], &["TokenAlgorithm"]),
         (vec![("hadoop.security.authentication", "tbds")], &["Authentication"]),
-        (vec![("dfs.namenode.shared.edits.dir", "qjournal://j/p")], &["EditsDirectory"]),
         (vec![("dfs.namenode.fs-limits.min-block-size", "1g")], &["SettingInvalid"]),
         (KERBEROS.to_vec(), &[]),
         (
@@ -213,7 +216,9 @@ fn values_that_change_or_are_left_out_are_reported() {
     );
     assert_eq!(listed("NotCarriedOver"), "dfs.checksum.type");
     assert_eq!(listed("FromEnvironment"), "dfs.replication uses env.REPLICAS");
-    assert!(listed("ProxyUserInvalid").starts_with("hosts of hue: "));
+    assert!(
+        examples(&report.findings.obstacles, "ProxyUserInvalid")[0].starts_with("hosts of hue: ")
+    );
     let error = try_check(&plain_with(&[("dfs.blocksize", "128MB")]), &Target::Standalone, None);
     assert!(error.unwrap_err().to_string().starts_with("dfs.blocksize is \"128MB\""));
 }
@@ -311,8 +316,7 @@ fn rights_that_could_grow_are_left_out_or_reported() {
     ];
     let report = report(&pairs, &Target::Standalone);
     assert!(file(&report, "settings.yaml")["proxyUsers"]["hue"].is_null());
-    let warnings = &report.findings.warnings;
-    assert_eq!(examples(warnings, "NotCarriedOver"), ["dfs.namenode.rpc-bind-host"]);
-    let warnings = secure_sample(&Target::Standalone).findings.warnings;
-    assert_eq!(examples(&warnings, "GroupOverrides"), ["etl"]);
+    assert_eq!(examples(&report.findings.obstacles, "BindHost"), ["dfs.namenode.rpc-bind-host"]);
+    let accepted = secure_sample(&Target::Standalone).findings.accepted;
+    assert_eq!(examples(&accepted, "GroupOverrides"), ["etl"]);
 }

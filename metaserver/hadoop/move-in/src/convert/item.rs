@@ -45,7 +45,7 @@ pub fn written_block(inode: &image::Inode) -> Option<u64> {
 pub fn name(id: u64, bytes: &[u8]) -> Result<&str, Flaw> {
     let name = obstacle::name(bytes).map_err(|obstacle| Flaw::Obstacle(id, obstacle))?;
     if name.contains('/') || name.is_empty() != (id == image::ROOT) {
-        return Err(Flaw::Damaged(format!("inode {id} has the name {name:?}")));
+        return Err(Flaw::Inode(id, format!("it has the name {name:?}")));
     }
     Ok(name)
 }
@@ -84,7 +84,11 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
                 }
             };
             let (replication, block_size) = (file.replication, file.block_size);
-            Ok(Item::file(attributes, FileBody { length, replication, block_size, lease }, blocks)?)
+            Item::file(attributes, FileBody { length, replication, block_size, lease }, blocks)
+                .map_err(|error| match Flaw::from(error) {
+                    Flaw::Damaged(how) => Flaw::Inode(inode.id, how),
+                    flaw => flaw,
+                })
         }
     }
 }
@@ -112,7 +116,7 @@ fn blocks(stored: &[image::Block], written: Option<u64>, recovers: bool) -> Vec<
 
 fn lease(id: u64, holder: &str, host: Option<IpAddr>) -> Result<OpenFile, Flaw> {
     if holder.contains('\0') {
-        return Err(Flaw::Damaged(format!("the writer of inode {id} has the name {holder:?}")));
+        return Err(Flaw::Inode(id, format!("its writer has the name {holder:?}")));
     }
     // The NameNode adds a time to its own name.
     let holder = if holder.starts_with(RECOVERY_HOLDER) { RECOVERY_HOLDER } else { holder };

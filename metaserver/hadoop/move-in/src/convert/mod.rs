@@ -66,6 +66,9 @@ enum Flaw {
     /// With the id of the snapshot's directory.
     #[error("inode {0}: {1}")]
     Snapshot(u64, String),
+    /// Damage within one inode.
+    #[error("inode {0}: {1}")]
+    Inode(u64, String),
     #[error("{0}")]
     Damaged(String),
     #[error(transparent)]
@@ -121,7 +124,7 @@ pub fn export(
 ) -> Result<Summary, ConvertError> {
     file.verify_md5(&mut |bytes| progress(format!("verified {} MiB of the image", bytes >> 20)))?;
     let image = Image::open(&file.path)?;
-    check_origin(directory, file, &image)?;
+    check_origin(&image, Some((directory, file)))?;
     progress("reading the directories of the image".into());
     let parents = image.parents()?;
     let format = if format.has(WRITER_HOST) { WRITER_HOST.format } else { MOVE_IN.format };
@@ -132,26 +135,43 @@ pub fn export(
     written.or_else(|flaw| Err(explain(flaw, &image, &parents)?))
 }
 
+/// Fails as [`export`] would, and writes no export. An image alone has no `origin`.
+pub(crate) fn dry_run(
+    image: &Image,
+    origin: Option<(&NameDirectory, &ImageFile)>,
+    scratch: &Path,
+    progress: &mut dyn FnMut(String),
+) -> Result<(), ConvertError> {
+    check_origin(image, origin)?;
+    let (parents, format) = (image.parents()?, WRITER_HOST.format);
+    let rows = Rows(Sorter::with_thread(SORT_MEMORY, scratch.to_owned()));
+    let converted = Conversion { image, parents: &parents, format, progress }.run(rows);
+    let written = converted
+        .and_then(|(rows, summary)| write(rows, summary, format, progress, &mut io::sink()));
+    written.map(drop).or_else(|flaw| Err(explain(flaw, image, &parents)?))
+}
+
 /// Checks what does not depend on the inodes.
 fn check_origin(
-    directory: &NameDirectory,
-    file: &ImageFile,
     image: &Image,
+    origin: Option<(&NameDirectory, &ImageFile)>,
 ) -> Result<(), ConvertError> {
-    let (info, place) = (image.info, file.path.display().to_string());
+    let (info, place) = (image.info, image.path().display().to_string());
     if info.is_rolling_upgrade {
         return Err(ConvertError::Obstacle { place, obstacle: Obstacle::RollingUpgrade });
     }
-    if let Some(path) = directory.unfinished_upgrade()? {
+    if let Some((directory, _)) = origin
+        && let Some(path) = directory.unfinished_upgrade()?
+    {
         let place = path.display().to_string();
-        return Err(ConvertError::Obstacle { place, obstacle: Obstacle::UnfinalizedUpgrade });
+        return Err(ConvertError::Obstacle { place, obstacle: Obstacle::of_upgrade(&path) });
     }
     let counters = [image.last_inode, info.last_block, info.last_stamp];
     let reason = if !image.unknown_sections.is_empty() {
         format!("metafs does not know its sections {:?}", image.unknown_sections)
-    } else if info.namespace_id != directory.version.namespace_id {
+    } else if origin.is_some_and(|(it, _)| info.namespace_id != it.version.namespace_id) {
         format!("it has the namespace id {}, but VERSION has another one", info.namespace_id)
-    } else if info.txid != file.txid {
+    } else if origin.is_some_and(|(_, file)| info.txid != file.txid) {
         format!("it ends with the transaction {}, but its name has another one", info.txid)
     } else if counters.iter().any(|counter| *counter >= MAX_COUNTER) || info.txid > i64::MAX as u64
     {
@@ -170,6 +190,9 @@ fn explain(flaw: Flaw, image: &Image, parents: &Parents) -> Result<ConvertError,
             "{}: its snapshot {how}. Delete that snapshot in HDFS",
             path(root)?.escape_debug()
         )),
+        Flaw::Inode(id, how) => {
+            ConvertError::Refused(format!("{}: {how}", path(id)?.escape_debug()))
+        }
         Flaw::Damaged(how) => image.damaged(how).into(),
         Flaw::Image(error) => error.into(),
         Flaw::Io(error) => error.into(),
@@ -345,19 +368,23 @@ fn write(
         Ok(())
     })?;
     if let Some(key) = sorted.repeated() {
-        return Err(Flaw::Damaged(describe_repeated(key)));
+        return Err(repeated(key));
     }
     out.write_all(&writer.finish()?)?;
     Ok(summary)
 }
 
-fn describe_repeated(key: &[u8]) -> String {
+fn repeated(key: &[u8]) -> Flaw {
     match (keys::dentry_parent(key), key.first(), keys::trailing_id(key)) {
         (Some(parent), ..) => {
             let name = String::from_utf8_lossy(keys::dentry_name(key));
-            format!("directory {parent} has {name:?} twice")
+            Flaw::Inode(parent, format!("the directory has {name:?} twice"))
         }
-        (_, Some(&table::BLOCK_OWNER), Some(id)) => format!("it has the block blk_{id} twice"),
-        _ => "an inode has an xattr twice, or a directory two snapshots of one name".into(),
+        (_, Some(&table::BLOCK_OWNER), Some(id)) => {
+            Flaw::Damaged(format!("it has the block blk_{id} twice"))
+        }
+        _ => Flaw::Damaged(
+            "an inode has an xattr twice, or a directory two snapshots of one name".into(),
+        ),
     }
 }

@@ -142,3 +142,12 @@ fn an_unfinished_upgrade_or_the_version_of_another_hdfs_is_refused() {
     fs::create_dir(directory.path().join("previous")).unwrap();
     assert_refused(&sample, "previous: An upgrade of HDFS is not finalized");
 }
+
+#[test]
+fn the_check_refuses_what_only_the_conversion_finds_and_names_the_path() {
+    let (sample, _directory) = Sample::of(PLAIN)[1].copy();
+    sample.write(&replaced(sample.bytes(), b"three", b"empty"));
+    let survey = metafs_move_in::check::Survey::at(&sample.image.path, &mut drop).unwrap();
+    let examples = &survey.findings.obstacles[0].examples;
+    assert_eq!(*examples, ["/files: the directory has \"empty\" twice"]);
+}

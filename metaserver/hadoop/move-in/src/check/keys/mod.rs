@@ -65,14 +65,19 @@ fn judge(configuration: &Configuration, key: &str, findings: &mut Findings) -> (
     };
     match rule_of(key) {
         Some(Rule::NotNeeded(reason)) => not_needed(reason),
-        Some(Rule::Differs { unless, .. } | Rule::Stops { unless, .. }) if is_one_of(unless) => {
-            not_needed("metafs behaves as this value says")
-        }
+        Some(
+            Rule::Differs { unless, .. }
+            | Rule::Stops { unless, .. }
+            | Rule::ChangesAccess { unless, .. },
+        ) if is_one_of(unless) => not_needed("metafs behaves as this value says"),
         Some(Rule::Differs { problem, remedy, .. }) => {
             report(Findings::warn, "NotCarriedOver", problem, remedy)
         }
         Some(Rule::Stops { code, problem, remedy, .. }) => {
             report(Findings::stop, code, problem, remedy)
+        }
+        Some(Rule::ChangesAccess { code, problem, remedy, .. }) => {
+            report(Findings::stop_unless_accepted, code, problem, remedy)
         }
         None => report(
             Findings::warn,

@@ -15,9 +15,16 @@ pub(super) enum Rule {
         problem: &'static str,
         remedy: &'static str,
     },
+    /// Like `Stops`, for what would lock users out or let others in. A person can accept it.
+    ChangesAccess {
+        unless: &'static str,
+        code: &'static str,
+        problem: &'static str,
+        remedy: &'static str,
+    },
 }
 
-use Rule::{Differs, NotNeeded, Stops};
+use Rule::{ChangesAccess, Differs, NotNeeded, Stops};
 
 /// metafs has no setting for the key, and behaves as with one of the values in `unless`.
 const fn fixed(unless: &'static str) -> Rule {
@@ -28,12 +35,34 @@ const fn fixed(unless: &'static str) -> Rule {
     }
 }
 
+/// The key restricts the web server, unless it has one of the values in `unless`.
+const fn web_access(unless: &'static str) -> Rule {
+    ChangesAccess {
+        unless,
+        code: "WebAccess",
+        problem: "metafs ignores these keys. Its WebHDFS and web pages admit the users that its \
+                  RPC port admits, and no others",
+        remedy: "Restrict the HTTP ports in the network, or put a gateway in front of them",
+    }
+}
+
+/// The key decides on names, groups or rights, unless it has one of the values in `unless`.
+const fn rights(unless: &'static str) -> Rule {
+    ChangesAccess {
+        unless,
+        code: "UserRights",
+        problem: "metafs behaves as with Hadoop's defaults of these keys, so users may gain or \
+                  lose rights",
+        remedy: "Remove the keys from HDFS first, and see whether all users keep their rights",
+    }
+}
+
 /// Patterns of keys, with their rule. The first pattern that fits decides.
 pub(super) const RULES: &[(&str, Rule)] = &[
     (
         "dfs.namenode.inode.attributes.provider.class dfs.namenode.authorization.provider.class
          hadoop.security.impersonation.provider.class",
-        Stops {
+        ChangesAccess {
             unless: "DefaultINodeAttributesProvider DefaultAuthorizationProvider
                      DefaultImpersonationProvider",
             code: "Authorizer",
@@ -79,8 +108,9 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ),
     (
         "fs.protected.directories dfs.protected.subdirectories.enable",
-        Differs {
+        ChangesAccess {
             unless: "false",
+            code: "ProtectedDirectories",
             problem: "metafs does not protect directories from deletion",
             remedy: "Use permissions, a snapshot or undelete",
         },
@@ -119,21 +149,20 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         },
     ),
     (
-        "dfs.namenode.acls.enabled dfs.namenode.xattrs.enabled dfs.webhdfs.enabled
+        "dfs.namenode.acls.enabled dfs.namenode.xattrs.enabled
          dfs.support.append dfs.storage.policy.enabled dfs.quota.by.storage.type.enabled
          dfs.namenode.posix.acl.inheritance.enabled dfs.namenode.enable.retrycache
          dfs.namenode.snapshot.capture.openfiles
          dfs.namenode.snapshotdiff.allow.snap-root-descendant
-         dfs.webhdfs.rest-csrf.enabled hadoop.caller.context.enabled",
+         hadoop.caller.context.enabled",
         fixed("true"),
     ),
     (
-        "dfs.permissions.allow.owner.set.quota dfs.permissions.ContentSummary.subAccess
-         dfs.storage.policy.permissions.superuser-only dfs.namenode.snapshot.trashroot.enabled
+        "dfs.namenode.snapshot.trashroot.enabled
          dfs.namenode.snapshot.deletion.ordered dfs.namenode.delegation.token.always-use
          dfs.namenode.reject-unresolved-dn-topology-mapping dfs.ha.allow.stale.reads
-         dfs.namenode.send.qop.enabled hadoop.security.instrumentation.requires.admin
-         hadoop.ssl.require.client.cert dfs.client.https.need-auth hadoop.http.cross-origin.enabled
+         dfs.namenode.send.qop.enabled hadoop.ssl.require.client.cert
+         hadoop.http.cross-origin.enabled
          fs.trash.clean.trashroot.enable dfs.namenode.snapshot.skip.capture.accesstime-only-change",
         fixed("false"),
     ),
@@ -202,16 +231,48 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ("dfs.storage.default.policy", fixed("HOT")),
     ("dfs.storage.policy.satisfier.mode", fixed("none")),
     ("dfs.user.home.dir.prefix", fixed("/user")),
-    ("hadoop.security.auth_to_local.mechanism", fixed("hadoop")),
     ("dfs.block.replicator.classname", fixed("BlockPlacementPolicyDefault")),
     ("dfs.encrypt.data.transfer.algorithm", fixed("3des")),
     (
         "dfs.cluster.administrators hadoop.proxyservers dfs.namenode.ip-proxy-users
-         dfs.namenode.rpc-address.auxiliary-ports dfs.trustedchannel.resolver.class
-         *.saslproperties.resolver.class hadoop.security.group.mapping.ldap.conversion.rule
-         hadoop.security.group.mapping.ldap.search.attr.memberof
-         hadoop.security.group.mapping.ldap.group.search.filter.pattern",
+         hadoop.security.group.mapping.ldap.search.attr.memberof",
         fixed("none"),
+    ),
+    ("hadoop.security.auth_to_local.mechanism", rights("hadoop")),
+    (
+        "dfs.permissions.allow.owner.set.quota dfs.permissions.ContentSummary.subAccess
+         dfs.storage.policy.permissions.superuser-only",
+        rights("false"),
+    ),
+    (
+        "hadoop.security.group.mapping.ldap.conversion.rule
+         hadoop.security.group.mapping.ldap.group.search.filter.pattern",
+        rights("none"),
+    ),
+    (
+        "dfs.namenode.rpc-address.auxiliary-ports* dfs.trustedchannel.resolver.class
+         *.saslproperties.resolver.class",
+        ChangesAccess {
+            unless: "SaslPropertiesResolver TrustedChannelResolver",
+            code: "ConnectionRules",
+            problem: "metafs has the same port and the same protection for all clients",
+            remedy: "Give all clients the main port and its protection, and remove the keys",
+        },
+    ),
+    ("dfs.webhdfs.enabled", web_access("true")),
+    (
+        "dfs.client.https.need-auth hadoop.security.instrumentation.requires.admin",
+        web_access("false"),
+    ),
+    ("hadoop.http.authentication.type", web_access("simple kerberos")),
+    ("dfs.web.authentication.filter", web_access("AuthFilter")),
+    (
+        "dfs.webhdfs.rest-csrf.enabled",
+        Differs {
+            unless: "true",
+            problem: "A MetadataCluster always has the CSRF filter of WebHDFS",
+            remedy: "Let scripts in web browsers send the header X-XSRF-HEADER",
+        },
     ),
     (
         "dfs.client* dfs.http.client.* dfs.datanode.* dfs.domain.socket.* dfs.block.scanner.*
@@ -239,8 +300,9 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ),
     (
         "dfs.namenode.*-bind-host*",
-        Differs {
+        ChangesAccess {
             unless: "0.0.0.0 ::",
+            code: "BindHost",
             problem: "The servers listen on all addresses of their hosts",
             remedy: "Set listen.host in the configuration file of each server",
         },

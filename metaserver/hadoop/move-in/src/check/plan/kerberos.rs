@@ -41,7 +41,7 @@ impl Plan<'_> {
                 let patterns = [principal.replace("/_HOST@", "/*@")];
                 self.carry(&[key], Security("kerberos.dataNodePrincipals"), json!(patterns));
             }
-            None => self.findings.warn(Finding::new(
+            None => self.findings.stop_unless_accepted(Finding::new(
                 "DataNodePrincipal",
                 format!(
                     "{key} is missing, and metafs admits only DataNodes whose principal it knows"

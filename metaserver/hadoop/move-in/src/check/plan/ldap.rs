@@ -42,7 +42,9 @@ impl Plan<'_> {
         let key = format!("{PREFIX}bind.users");
         if self.configuration.get(&key)?.is_some() {
             let problem = "metafs searches LDAP with only one account";
-            self.findings.warn(Finding::new("LdapFile", problem, "Set ldap.bindDn").of([key]));
+            self.findings.stop_unless_accepted(
+                Finding::new("LdapAccounts", problem, "Set ldap.bindDn").of([key]),
+            );
         }
         Ok(())
     }
@@ -101,7 +103,7 @@ impl Plan<'_> {
             false => format!("(&{groups}({member}={{dn}}))"),
         };
         if is_posix && (uid != "uid" || gid != "gidNumber") {
-            self.findings.warn(Finding::new(
+            self.findings.stop_unless_accepted(Finding::new(
                 "LdapFilter",
                 format!(
                     "Hadoop finds groups by a user's {uid} and {gid}, and metafs by the name and \

@@ -89,6 +89,7 @@ impl<'a> Plan<'a> {
         self.groups()?;
         self.security(principals)?;
         self.dead_after()?;
+        self.csrf_filter()?;
         for key in self.carried.keys() {
             warn_of_environment(self.configuration, key, self.findings);
         }
@@ -148,12 +149,28 @@ impl<'a> Plan<'a> {
             self.findings.stop(Finding::new("NameserviceName", problem, remedy).of([name]));
         }
         if nameservice.namenodes.iter().all(|namenode| namenode.id.is_none()) {
+            if !address.ends_with(":8020") {
+                self.findings.warn(port_in_uris(address, host, name));
+            }
             self.findings.warn(Finding::new(
                 "NoFailover",
                 "HDFS has no HA, so its clients and DataNodes know only one NameNode",
                 format!("Configure them for the HA nameservice {name}, and restart them"),
             ));
         }
+    }
+
+    /// The resource has no field for it.
+    fn csrf_filter(&mut self) -> Result<(), Error> {
+        let (key, field) = ("dfs.webhdfs.rest-csrf.enabled", "webhdfs.restCsrfEnabled");
+        if !self.is_for_kubernetes()
+            && self.configuration.sets(key)
+            && let Some(is_enabled) = self.configuration.boolean(key)?
+        {
+            set(&mut self.server, field, is_enabled);
+            self.carried.insert(key.to_owned(), field.to_owned());
+        }
+        Ok(())
     }
 
     /// A DataNode is dead after two rechecks and ten heartbeats.
@@ -171,6 +188,20 @@ impl<'a> Plan<'a> {
         self.carried.extend(keys.map(|key| (key.to_owned(), field.clone())));
         Ok(())
     }
+}
+
+/// A mount table is found by the host alone, so it can lead a URI with any port to a nameservice.
+fn port_in_uris(address: &str, host: &str, nameservice: &str) -> Finding {
+    let problem = format!(
+        "Stored URIs have hdfs://{address}/, and Hadoop's client accepts only the port 8020 for a \
+         nameservice"
+    );
+    let remedy = format!(
+        "Give clients fs.hdfs.impl=org.apache.hadoop.hdfs.ViewDistributedFileSystem and \
+         fs.viewfs.mounttable.{host}.linkFallback=hdfs://{nameservice}/. For YARN, and for Hadoop \
+         before 3.3.1, see \"Stored URIs with a port\" in the manual"
+    );
+    Finding::new("UriPort", problem, remedy)
 }
 
 /// Sets the field at a path with dots, and creates the objects above it.

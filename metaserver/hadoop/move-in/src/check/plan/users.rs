@@ -53,7 +53,7 @@ impl Plan<'_> {
                 Ok(()) if acts => drop(users.insert(user, rules)),
                 // With an empty list it can act for no user, in Hadoop too.
                 Ok(()) => {}
-                Err(why) => self.findings.warn(
+                Err(why) => self.findings.stop_unless_accepted(
                     Finding::new(
                         "ProxyUserInvalid",
                         "These proxy users are left out, because metafs rejects their rules",
@@ -97,7 +97,7 @@ impl Plan<'_> {
         Ok(())
     }
 
-    fn warn_of_overrides(&mut self) -> Result<(), Error> {
+    fn check_overrides(&mut self) -> Result<(), Error> {
         let text = self.configuration.get(OVERRIDES)?.unwrap_or_default();
         let users = text.split(';').filter_map(|entry| entry.split('=').next()).map(str::trim);
         // Hadoop's own default lists the anonymous user of its web pages.
@@ -109,7 +109,7 @@ impl Plan<'_> {
                  groups in LDAP, and so perhaps more rights",
                 "Remove them from each group in LDAP that they must not have",
             );
-            self.findings.warn(finding.of(users));
+            self.findings.stop_unless_accepted(finding.of(users));
         }
         Ok(())
     }
@@ -117,7 +117,7 @@ impl Plan<'_> {
     pub(super) fn groups(&mut self) -> Result<(), Error> {
         let key = "hadoop.security.group.mapping";
         if self.configuration.get(key)?.is_some_and(|class| class.ends_with("LdapGroupsMapping")) {
-            self.warn_of_overrides()?;
+            self.check_overrides()?;
             return self.ldap(key);
         }
         let field = if self.is_for_kubernetes() {

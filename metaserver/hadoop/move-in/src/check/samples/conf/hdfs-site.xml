@@ -5,7 +5,7 @@
   <property name="dfs.namenode.rpc-address.prod.nn1" value="nn-1.example.com:8020"/>
   <property name="dfs.namenode.rpc-address.prod.nn2" value="nn-2.example.com:8020"/>
   <property name="dfs.namenode.name.dir" value="file:///data/name"/>
-  <property name="dfs.namenode.edits.dir.required" value="/data/name"/>
+  <property name="dfs.namenode.keytab.file" value="/etc/nn.keytab"/>
   <property name="dfs.namenode.shared.edits.dir" value="qjournal://jn-1;jn-2;jn-3/prod"/>
   <property name="dfs.namenode.kerberos.principal.prod.nn1" value="nn/nn-1.example.com@${realm}"/>
   <property name="dfs.namenode.kerberos.principal.prod.nn2" value="nn/nn-2.example.com@${realm}"/>
