@@ -112,8 +112,8 @@ check "the manual lists what is missing" \
 check "the cluster is ready while it follows" wait_ready 30
 
 stop_daemon hdfs-namenode 0
-check "the configuration of clients seals nothing" fails_with "has the metafs server" \
-  ctl move-in seal --conf conf --namenode nn
+check "a server cannot be sealed" fails_with "is a metafs server" \
+  ctl move-in seal --conf conf --namenode "$NAME-0"
 must "the NameNode is sealed" ctl move-in seal
 must "the cluster takes over" wait_for 30 "the takeover" ctl move-in take-over
 check "the cluster serves clients" wait_condition Available 30

@@ -221,10 +221,14 @@ async fn form(system: System, plan: Plan<'_>, base: &Path) -> anyhow::Result<Clu
 async fn take_over(leader: &Server, datanodes: u32) -> anyhow::Result<()> {
     let admin = leader.admin();
     let (name_node, configured) = ("nn1".to_owned(), BTreeMap::new());
-    admin.seal(&SealRequest { name_node, txid: Some(TXID), configured }).await?;
+    let seal = SealRequest { name_node, txid: Some(TXID), configured };
     let request = TakeOverRequest::default();
-    eventually("the takeover", TIMEOUT, async || Ok(Some(admin.take_over(&request).await?)))
-        .await?;
+    eventually("the takeover", TIMEOUT, async || {
+        // The count of the blocks can outlast a seal.
+        admin.seal(&seal).await?;
+        Ok(Some(admin.take_over(&request).await?))
+    })
+    .await?;
     admin.finalize_move().await?;
     let hosts = fleet::hosts(datanodes).map(|(address, rack)| {
         (address.to_string(), HostSettings { rack: Some(rack), ..HostSettings::default() })

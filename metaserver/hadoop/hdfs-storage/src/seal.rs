@@ -38,6 +38,11 @@ fn failed(path: &Path) -> impl Fn(io::Error) -> SealError {
 
 const LOCK: &str = "in_use.lock";
 
+/// Whether a directory was sealed when it was opened.
+pub fn is_sealed(directory: &NameDirectory) -> bool {
+    directory.version.layout == i32::MIN
+}
+
 /// Whether no NameNode runs on a directory. It takes no lock, which could keep one from starting.
 ///
 /// It is false if that is unknown, as for shared edits: those have neither a lock nor images.

@@ -12,7 +12,7 @@ use metafs_admin_api::{
 use metafs_datanodes::AbsentBlocks;
 use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
 use metafs_namespace::move_in::{Accepted, Facts, MoveIn, MoveOp, Obstacle, Phase, Seal};
-use metafs_namespace::{Op, RowsError};
+use metafs_namespace::{Op, RowsError, View};
 
 use super::{AdminError, AdminState, done, hdfs_tokens, parse};
 use crate::cutover::datanodes::{Comparison, Doubt, RENEW_MS, Registered, is_stale};
@@ -218,7 +218,9 @@ async fn silent_blocks(admin: &AdminState) -> Result<Option<u64>, AdminError> {
         return Ok(Some(0));
     }
     let count = move || -> Result<Option<AbsentBlocks>, RowsError> {
-        node.view(|view| server.datanodes().with_silent_blocks(AbsentBlocks::default(), view, now))?
+        node.with_snapshot(|rows| {
+            server.datanodes().with_silent_blocks(AbsentBlocks::default(), &View::new(rows)?, now)
+        })
     };
     let absent = tokio::task::spawn_blocking(count).await.map_err(internal)?.map_err(internal)?;
     Ok(absent.map(|absent| absent.missing))

@@ -1,9 +1,11 @@
 //! Runs `metactl move-in`, the steps by which a running HDFS moves to metafs.
 
 mod check;
+mod datanodes;
 mod follow;
 mod hdfs_access;
 mod import;
+mod namenodes;
 mod rehearse;
 mod seal;
 mod status;
@@ -44,6 +46,9 @@ pub enum Command {
     ///
     /// Stop all followers first, and wait for a checkpoint. The command sends the edits up to it.
     Rehearse(rehearse::Options),
+    /// Tells the cluster the DataNodes of HDFS with their racks and states, which the takeover
+    /// compares. An edit follower does this by itself.
+    Datanodes(datanodes::Options),
     /// Shows the phase of the move, the lag, and what is still missing for the takeover.
     Status,
     /// Makes sure that a stopped NameNode of this host cannot start again, and sends its last edits.
@@ -66,7 +71,8 @@ pub enum Command {
     },
     /// Makes the cluster serve in place of HDFS. Only `metactl move-out` leads back from there.
     ///
-    /// It is refused until every NameNode is sealed, and no edit and no block is missing.
+    /// It is refused until every NameNode has a recent seal, and no edit, block or DataNode is
+    /// missing.
     TakeOver(take_over::Options),
     /// Ends the move, so that blocks of HDFS can be deleted, and evicted to the object store.
     Finalize {
@@ -99,6 +105,9 @@ pub async fn run(
         }
         Command::Rehearse(options) => {
             output.confirm(rehearse::run(&connection.connect()?, options).await?)
+        }
+        Command::Datanodes(options) => {
+            output.confirm(datanodes::run(&connection.connect()?, options).await?)
         }
         Command::Status => status::run(&connection.connect()?, output).await,
         Command::Seal { namenode, gone } => {

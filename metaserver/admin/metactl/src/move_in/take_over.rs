@@ -1,10 +1,15 @@
 //! Runs `metactl move-in take-over` and `finalize`.
 
-use anyhow::ensure;
+use std::path::{Path, PathBuf};
+
+use anyhow::{bail, ensure};
 use clap::Args;
 use futures::future::try_join_all;
 use indicatif::HumanBytes;
 use metafs_admin_api::{MoveInStatus, MovePhase, TakeOverRequest};
+use metafs_hdfs_storage::configuration::{Configuration, Environment};
+use metafs_hdfs_storage::directory::NameDirectory;
+use metafs_hdfs_storage::seal::is_sealed;
 
 use super::seal;
 use crate::cluster_client::ClusterClient;
@@ -25,6 +30,9 @@ pub struct Options {
     /// status gives for all of them. It can be repeated.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     accept: Vec<String>,
+    /// Directory with the hdfs-site.xml of a NameNode of this host, whose seal is then read again.
+    #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
+    conf: Option<PathBuf>,
 }
 
 pub async fn run(
@@ -32,13 +40,19 @@ pub async fn run(
     options: Options,
     output: Output,
 ) -> anyhow::Result<String> {
-    let Options { missing_in_hdfs, orphan_newer_blocks, accept } = options;
+    let Options { missing_in_hdfs, orphan_newer_blocks, accept, conf } = options;
     let accept = accept.into_iter().collect();
     let (_, leader) = cluster.wait_for_leader().await?;
     let status = leader.move_in().await?;
     // The leader names the NameNodes that have no seal.
     if status.phase == MovePhase::Following && status.name_nodes.values().all(|sealed| *sealed) {
         check_none_runs(&status).await?;
+        if let Some(directory) = conf.and_then(|conf| unsealed_directory(&conf, &status)) {
+            bail!(
+                "cannot take over: {} has no seal any more. Seal every NameNode again",
+                directory.root().display()
+            );
+        }
     }
     leader.take_over(&TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, accept }).await?;
     output.confirm(
@@ -61,6 +75,19 @@ async fn check_none_runs(status: &MoveInStatus) -> anyhow::Result<()> {
         Ok(())
     });
     try_join_all(probes).await.map(drop)
+}
+
+/// Finds a NameNode of this host that could start. Other hosts have no such directories.
+fn unsealed_directory(conf: &Path, status: &MoveInStatus) -> Option<NameDirectory> {
+    let configuration = Configuration::read(conf, &Environment::of_process()).ok()?;
+    let nameservice = configuration.nameservice(None).ok()?;
+    let all = nameservice.namenodes.iter();
+    all.filter(|own| status.name_nodes.contains_key(own.name())).find_map(|namenode| {
+        let paths = configuration.directories(&nameservice, namenode).ok()?.name;
+        let mut own = Vec::from_iter(paths.iter().flat_map(|path| NameDirectory::open(path)));
+        own.retain(|directory| directory.version.pool_id == status.block_pool);
+        if own.iter().any(is_sealed) { None } else { own.pop() }
+    })
 }
 
 /// Without `is_confirmed`, only says what would be deleted.

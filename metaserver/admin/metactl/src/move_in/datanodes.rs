@@ -1,0 +1,127 @@
+//! Runs `metactl move-in datanodes`, and keeps the cluster's list of the DataNodes of HDFS current.
+
+use std::convert::Infallible;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use clap::Args;
+use metafs_admin_api::{Client, UnsealRequest};
+use metafs_hdfs_storage::configuration::{Configuration, Environment};
+use metafs_move_in::check::DataNodes;
+use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
+
+use super::hdfs_access::HdfsAccess;
+use super::namenodes::{MAX_ANSWER, NameNodes};
+use crate::cluster_client::ClusterClient;
+use crate::render::{counted, visible};
+
+/// How often a follower asks the NameNodes, and how long they may take.
+const INTERVAL: Duration = Duration::from_secs(10);
+
+#[derive(Args, Debug)]
+pub struct Options {
+    /// A saved answer of the active NameNode's /jmx, or - for the standard input. Without it, the
+    /// command asks the NameNodes of --conf.
+    file: Option<PathBuf>,
+    /// Directory with the core-site.xml and hdfs-site.xml of the NameNodes.
+    #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
+    conf: Option<PathBuf>,
+    /// The nameservice, if the configuration has several.
+    #[arg(long, value_name = "ID")]
+    nameservice: Option<String>,
+    #[command(flatten)]
+    access: HdfsAccess,
+}
+
+pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
+    let Options { file, conf, nameservice, access } = options;
+    let (_, leader) = cluster.wait_for_leader().await?;
+    let count = match file {
+        Some(file) => {
+            let nodes = read(&file).with_context(|| format!("cannot read {}", file.display()))?;
+            leader.put_hdfs_datanodes(&nodes).await?;
+            nodes.len()
+        }
+        None => {
+            let namenodes = configured(conf.as_deref(), nameservice.as_deref(), &access)?;
+            refresh(&leader, &namenodes, INTERVAL).await?
+        }
+    };
+    Ok(format!("HDFS has {}.\n", counted(count as u64, "DataNode")))
+}
+
+/// Reads an answer of `/jmx`, or the list in `datanodes.sh`.
+fn read(file: &Path) -> anyhow::Result<Vec<HdfsDataNode>> {
+    let text = match file == Path::new("-") {
+        true => io::read_to_string(io::stdin().take(MAX_ANSWER))?,
+        false => io::read_to_string(File::open(file)?.take(MAX_ANSWER))?,
+    };
+    Ok(match text.starts_with('[') {
+        true => serde_json::from_str(&text)?,
+        false => DataNodes::parse(&text).map_err(anyhow::Error::msg)?.list(),
+    })
+}
+
+pub(super) fn configured(
+    conf: Option<&Path>,
+    nameservice: Option<&str>,
+    access: &HdfsAccess,
+) -> anyhow::Result<NameNodes> {
+    let conf = conf.context("the addresses of the NameNodes are unknown; pass --conf")?;
+    let configuration = Configuration::read(conf, &Environment::of_process())?;
+    NameNodes::new(&configuration, &configuration.nameservice(nameservice)?, access)
+}
+
+/// Sends the DataNodes of the active NameNode, and returns their number. The cluster also forgets
+/// the seal of each NameNode that answers.
+pub(super) async fn refresh(
+    leader: &Client,
+    namenodes: &NameNodes,
+    timeout: Duration,
+) -> anyhow::Result<usize> {
+    // In this order, each answer is newer than the seals.
+    let status = leader.move_in().await?;
+    let answers = namenodes.ask(&status.block_pool, timeout).await;
+    let (mut listed, mut problems) = (None, Vec::new());
+    for (name, answer) in answers {
+        if answer.is_ok() && status.name_nodes.get(name) == Some(&true) {
+            eprintln!("Warning: the NameNode {name} counted as sealed, but it runs");
+            leader.unseal(&UnsealRequest { name_node: name.into(), without_reports: true }).await?;
+        }
+        match answer {
+            Ok(Some(nodes)) => listed = Some(nodes),
+            Ok(None) => problems.push(format!("{name} is a standby or in safe mode")),
+            Err(error) => problems.push(format!("{name}: {error:#}")),
+        }
+    }
+    let Some(nodes) = listed else { bail!("{}", visible(&problems.join("; "))) };
+    leader.put_hdfs_datanodes(&nodes).await?;
+    Ok(nodes.len())
+}
+
+pub(super) fn warn(error: &anyhow::Error) {
+    eprintln!("Warning: the list of the DataNodes of HDFS was not refreshed: {error:#}");
+}
+
+/// Refreshes the list for as long as it is polled. Of successive failures, it prints the first.
+pub(super) async fn watch(
+    mut cluster: ClusterClient,
+    namenodes: anyhow::Result<NameNodes>,
+) -> Infallible {
+    let Ok(namenodes) = namenodes.inspect_err(warn) else { return std::future::pending().await };
+    let mut has_failed = false;
+    loop {
+        let refreshed = async {
+            let (status, leader) = cluster.leader().await?;
+            cluster.add_members(&status);
+            refresh(&leader, &namenodes, INTERVAL).await
+        };
+        let error = refreshed.await.err();
+        error.iter().filter(|_| !has_failed).for_each(warn);
+        has_failed = error.is_some();
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
