@@ -22,6 +22,7 @@ mod frontends;
 mod full_disk;
 mod handover;
 mod hdfs_tokens;
+mod host_files;
 mod kept_trees;
 mod kerberos;
 mod ldap;

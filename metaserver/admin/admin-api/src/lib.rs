@@ -34,6 +34,7 @@
 //! | DELETE /v1/roles | -> [`Done`] | the leader |
 //! | GET /v1/datanodes | -> [`DatanodesStatus`] | every member |
 //! | PUT /v1/datanodes/settings | `DatanodeSettings` -> [`Done`] | the leader |
+//! | POST /v1/datanodes/refresh | -> [`Done`] | the leader |
 //! | PUT /v1/safe-mode | [`SafeMode`] -> [`Done`] | the leader |
 //! | GET /v1/orphans | -> [`Orphans`] | the leader |
 //! | DELETE /v1/orphans | -> [`Done`] | the leader |

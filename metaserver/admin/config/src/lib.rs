@@ -4,6 +4,7 @@
 //! stands for the server's name, so that all members can use the same file. Relative paths start at
 //! the directory of the file. The operator writes this file into a ConfigMap.
 
+mod datanodes;
 mod external;
 mod memory;
 mod security;
@@ -18,6 +19,7 @@ use metafs_types::Member;
 use serde::Deserialize;
 use tracing_subscriber::EnvFilter;
 
+pub use datanodes::DatanodesConfig;
 pub use external::ExternalConfig;
 pub use memory::{MEMORY_REQUEST_FILE, MemoryFlag, parse_memory, parse_memory_flag};
 pub use security::sections::*;
@@ -57,6 +59,8 @@ struct ConfigFile {
     #[serde(default)]
     security: SecurityConfig,
     external: Option<ExternalConfig>,
+    #[serde(default)]
+    data_nodes: DatanodesConfig,
 }
 
 /// Options of WebHDFS.
@@ -255,6 +259,8 @@ pub struct Config {
     pub allow_key_in_clear: bool,
     pub security: SecurityConfig,
     pub external: Option<ExternalConfig>,
+    /// The section `dataNodes`.
+    pub hosts: DatanodesConfig,
     /// Bytes by which the server sizes its caches: `--memory`, or else [`MEMORY_REQUEST_FILE`].
     pub memory: Option<u64>,
 }
@@ -323,6 +329,7 @@ impl Config {
             allow_key_in_clear,
             mut security,
             external,
+            data_nodes,
         } = file.parse()?;
         let invalid = |field, reason: &str| ConfigError::from(file.invalid(field, reason));
         let name = overrides.name.or(name).filter(|name| !name.is_empty()).ok_or_else(|| {
@@ -386,6 +393,7 @@ impl Config {
             security,
             external: external
                 .map(|own| ExternalConfig { addresses_file: resolve(own.addresses_file), ..own }),
+            hosts: data_nodes.complete(file, dir)?,
             memory: None,
         })
     }
@@ -508,6 +516,8 @@ mod tests {
         for (parent, field, value) in [
             ("listen", "host", "example"),
             ("listen", "rpc", "9870"),
+            ("dataNodes", "combinedFile", "a\n  excludeFile: b"),
+            ("dataNodes", "topologyTable", "a\n  topologyScript: b"),
             ("raft", "heartbeatMs", "18446744073709551615"),
             ("raft", "electionMinMs", "9000"),
             ("raft", "electionMaxMs", "5"),

@@ -3,7 +3,9 @@
 use std::fmt::Write as _;
 
 use clap::{Args, Subcommand};
-use metafs_admin_api::{BlocksStatus, Client, DatanodeStatus, DatanodesStatus, Orphans};
+use metafs_admin_api::{
+    AdminState, BlocksStatus, Client, DatanodeStatus, DatanodesStatus, Orphans,
+};
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 
 use crate::cluster_client::ClusterClient;
@@ -69,7 +71,11 @@ pub(super) async fn run(
     let mut status = leader.datanodes().await?;
     let mut set_service =
         |hosts, service| change(&mut status, hosts, |entry| entry.service = service);
-    let warnings = match command {
+    let returning = match &command {
+        Command::Recommission(own) => own.hosts.clone(),
+        _ => Vec::new(),
+    };
+    let mut warnings = match command {
         Command::List => return output.show(&status, list(&status)),
         Command::Reports => return output.confirm(reports::check(cluster, &status).await?),
         Command::Orphans { delete } => return orphans(leader, delete, output).await,
@@ -96,6 +102,14 @@ pub(super) async fn run(
     };
     leader.put_datanode_settings(&status.settings).await?;
     let status = leader.datanodes().await?;
+    for own in status.datanodes.iter().filter(|own| own.admin_state != AdminState::InService) {
+        if let Some(host) = returning.iter().find(|host| has_name(own, host)) {
+            let _ = writeln!(
+                warnings,
+                "{host} stays out of service: a host file or an entry for another of its names says so."
+            );
+        }
+    }
     if output == Output::Json {
         eprint!("{warnings}");
     }

@@ -59,7 +59,8 @@ pub(crate) struct Datanode {
     pub is_replaced: bool,
     /// This server has missed some of its events, so it has to register and report again.
     pub must_register: bool,
-    /// It has announced that it stops because of its disks. It is dead until it registers again.
+    /// It has announced that it stops because of its disks, or the host files no longer admit it.
+    /// It is dead until it registers again.
     pub has_failed: bool,
     pub rack: Arc<str>,
     pub service: Service,
@@ -142,12 +143,16 @@ impl Datanode {
         (self.transfers, self.last_contact, self.is_replaced) = (transfers, now, false);
     }
 
-    /// Applies the settings. Entries with a port come before those without.
+    /// Applies the settings. Entries with a port come before those without, and files last.
     pub fn configure(&mut self, settings: &DatanodeSettings) {
         let names = self.registration.names();
         let entries = || names.iter().filter_map(|name| settings.hosts.get(name));
-        self.rack = entries().find_map(|host| host.rack.as_deref()).unwrap_or(DEFAULT_RACK).into();
-        let mut services = entries().map(|host| host.service);
+        let [.., ip] = &names;
+        let rack = entries().find_map(|host| host.rack.as_ref()).or(settings.listed.racks.get(ip));
+        self.rack = rack.map_or(DEFAULT_RACK, String::as_str).into();
+        self.has_failed |= !self.registration.is_admitted(settings);
+        let mut services =
+            entries().map(|host| host.service).chain([settings.listed.service(&names)]);
         let service = services.find(|service| *service != Service::InService).unwrap_or_default();
         if service != self.service {
             self.service = service;
@@ -222,6 +227,10 @@ impl Registration {
     /// Returns the IP address with the data port.
     pub fn address(&self) -> String {
         SocketAddr::new(self.ip, u16::try_from(self.data_port).unwrap_or_default()).to_string()
+    }
+
+    pub(crate) fn is_admitted(&self, settings: &DatanodeSettings) -> bool {
+        settings.listed.admits(&[self.address(), self.ip.to_string()])
     }
 
     /// Returns the names by which clients and administrators know the DataNode.

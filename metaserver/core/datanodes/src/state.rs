@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, Target};
-use metafs_namespace::settings::DatanodeSettings;
+use metafs_namespace::settings::{DatanodeSettings, HostList};
 use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODE_REPLICAS, MAX_DATANODES};
 
 use crate::block_set::BlockSet;
@@ -39,6 +39,10 @@ pub enum RegistrationError {
          the place of one that is dead"
     )]
     TooManyDatanodes,
+    #[error("the host files do not list the address {0} of the DataNode")]
+    NotListed(std::net::IpAddr),
+    #[error("the server has not been able to read its host files yet. Its log has the cause")]
+    NoHostList,
 }
 
 /// Why a full report was not processed. What the server knew of the storage before stays valid.
@@ -63,6 +67,9 @@ pub(crate) struct FullReport {
 #[derive(Debug)]
 pub(crate) struct State {
     pub settings: DatanodeSettings,
+    pub has_host_files: bool,
+    /// See [`crate::Datanodes::set_own_hosts`].
+    pub own_hosts: Option<HostList>,
     /// When the first DataNode registered. Until then, when the server started.
     pub started: Instant,
     /// When the last first report ended, of those that the server has waited for since its start.
@@ -109,6 +116,8 @@ impl State {
     pub fn new(now: Instant) -> Self {
         Self {
             settings: DatanodeSettings::default(),
+            has_host_files: false,
+            own_hosts: None,
             started: now,
             last_awaited: now,
             leadership: None,
@@ -147,6 +156,10 @@ impl State {
         }
     }
 
+    pub fn awaits_host_list(&self) -> bool {
+        self.has_host_files && self.settings.listed.hosts.is_none()
+    }
+
     pub fn register(
         &mut self,
         registration: Registration,
@@ -155,6 +168,12 @@ impl State {
         let names = [("UUID", &registration.uuid), ("host name", &registration.host_name)];
         if let Some((field, name)) = names.into_iter().find(|(_, name)| name.len() > MAX_NAME) {
             return Err(RegistrationError::NameTooLong { field, length: name.len() });
+        }
+        if self.awaits_host_list() {
+            return Err(RegistrationError::NoHostList);
+        }
+        if !registration.is_admitted(&self.settings) {
+            return Err(RegistrationError::NotListed(registration.ip));
         }
         if self.datanodes.len() >= MAX_DATANODES && !self.datanodes.contains_key(&registration.uuid)
         {

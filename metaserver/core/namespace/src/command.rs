@@ -28,7 +28,7 @@ use crate::move_in::later_image::LaterImage;
 use crate::move_out::MoveOutOp;
 use crate::permission::principal::check_name;
 use crate::quota::storage_type::StorageType;
-use crate::settings::{DatanodeSettings, DeclaredRole, MAX_XATTR_SIZE, Settings};
+use crate::settings::{DatanodeSettings, DeclaredRole, Listed, MAX_XATTR_SIZE, Settings};
 use crate::snapshots::SnapshotOp;
 use crate::tokens::TokenOp;
 use crate::undelete::{Release, Undelete};
@@ -183,6 +183,8 @@ pub enum BlockOp {
     /// Lets DataNodes give a new stamp to the block that a truncation copies. They then reject
     /// all earlier attempts to copy it.
     FenceCopies(Block),
+    /// See [`DatanodeSettings::relist`].
+    SetListed(Box<Listed>),
 }
 
 impl Op {

@@ -142,6 +142,9 @@ pub const COMPLETE_TIME: Feature = Feature { format: Format::V6, name: "The comp
 pub const HDFS_DATANODES: Feature =
     Feature { format: Format::V6, name: "The list of the DataNodes of HDFS" };
 
+/// [`crate::settings::Listed`], and the operation that sets it.
+pub const HOST_FILES: Feature = Feature { format: Format::V6, name: "A host file or a topology" };
+
 /// The rows and rules of [`crate::user_limits`].
 pub const USER_LIMITS: Feature = Feature { format: Format::V6, name: "The limits of users" };
 

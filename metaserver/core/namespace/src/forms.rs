@@ -18,10 +18,10 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, HDFS_DATANODES, KMS_KEY, LATER_IMAGE,
-    LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, RESERVED_SPACE,
-    ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES,
-    TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST,
+    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, HDFS_DATANODES, HOST_FILES, KMS_KEY,
+    LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES,
+    RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY,
+    STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST,
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile};
@@ -33,8 +33,8 @@ use crate::move_out::{MoveOut, MoveOutPhase};
 use crate::quota::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 use crate::reply::{FileStatus, Reply};
 use crate::settings::{
-    BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, EventSettings, ProxyUser,
-    S3Location, SnapshotSchedule, Team, UndeleteSettings,
+    BackupSettings, BlockBackupSettings, BlockPlace, DatanodeSettings, EventSettings, Listed,
+    ProxyUser, S3Location, SnapshotSchedule, Team, UndeleteSettings,
 };
 use crate::snapshots::saved::{Lost, Merge, Saved};
 use crate::snapshots::{Sharing, Snapshot, SnapshotFields, SnapshotRef};
@@ -83,7 +83,7 @@ form!(BlockPlace { 1 => s3 });
 form!(BlockOwner);
 form!(BlockPool { 1 => creation_time since MOVE_IN, 2 => held_through since MOVE_IN });
 form!(Census);
-form!(DatanodeSettings);
+form!(DatanodeSettings { 1 => listed since HOST_FILES });
 form!(Deletion);
 form!(Dentry);
 form!(Differences);
@@ -111,6 +111,7 @@ form!(Keys { 1 => hdfs since MOVE_IN });
 form!(KnownDamage);
 form!(Lease);
 form!(Box<Line>);
+form!(Box<Listed>);
 form!(Lost);
 form!(Mark);
 form!(Merge { 1 => refunded since FULL_CHARGES });
@@ -182,6 +183,7 @@ macro_rules! with_content {
                 | BlockOp::AcceptLosses(_)
                 | BlockOp::ForgetLosses(_)
                 | BlockOp::FenceCopies(_)
+                | BlockOp::SetListed(_)
                 | BlockOp::Backup(_)
                 | BlockOp::Jump
                 | BlockOp::SkipPast(_),
@@ -214,6 +216,7 @@ impl Form for Op {
                 later.or(Some(UNKNOWN_GROUPS))
             }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
+            Op::Blocks(BlockOp::SetListed(_)) => Some(HOST_FILES),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Blocks(BlockOp::AcceptLosses(_) | BlockOp::ForgetLosses(_)) => Some(LOSSES),
             Op::Blocks(BlockOp::FenceCopies(_)) => Some(PIECES),

@@ -162,6 +162,14 @@ pub trait Backend: HaService + 'static {
     /// Retriable if the leader cannot do it now.
     async fn set_safe_mode(&self, action: SafeMode) -> Result<(), FsError>;
 
+    /// Makes the leader read its host files and its topology, if there are any.
+    ///
+    /// # Errors
+    /// The message for the administrator.
+    async fn refresh_nodes(&self) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Returns what identifies the cluster for DataNodes. The leader creates it at the first call.
     ///
     /// # Errors

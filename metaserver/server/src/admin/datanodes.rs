@@ -14,7 +14,8 @@ use metafs_namespace::Op;
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::DatanodeSettings;
 
-use super::{AdminError, AdminState, parse};
+use super::{AdminError, AdminState, done, parse};
+use crate::state::hosts::Hosts;
 
 /// `GET /v1/datanodes`.
 pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus>, AdminError> {
@@ -69,10 +70,22 @@ pub async fn put_settings(
 ) -> Result<Json<Done>, AdminError> {
     let settings: DatanodeSettings = parse(&body)?;
     settings.check().map_err(|error| AdminError::new(ErrorCode::BadRequest, error.message))?;
-    let done = admin.propose(Op::Blocks(BlockOp::SetSettings(settings.clone()))).await?;
+    let done = admin.propose(Op::Blocks(BlockOp::SetSettings(settings))).await?;
     // So the caller's next request shows the new states.
-    admin.server.datanodes().configure(settings);
+    let hosts = Hosts { server: &admin.server, node: admin.node()? };
+    hosts.apply().map_err(|error| AdminError::new(ErrorCode::Internal, error.to_string()))?;
     Ok(done)
+}
+
+/// `POST /v1/datanodes/refresh`.
+pub async fn refresh(State(admin): State<AdminState>) -> Result<Json<Done>, AdminError> {
+    let (server, node) = (&admin.server, admin.node()?);
+    node.read().await?;
+    Hosts { server, node }.refresh().await.map_err(|error| {
+        let message = format!("on the leader {}: {error}", server.config().own.name);
+        AdminError::new(ErrorCode::Conflict, message)
+    })?;
+    Ok(done(node.applied_index()))
 }
 
 /// `GET /v1/orphans`.

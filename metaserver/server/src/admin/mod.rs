@@ -172,6 +172,7 @@ pub fn router(admin: AdminState, key: Arc<KeyFile>, config: &Config) -> Router {
         .route("/v1/roles", delete(roles::clear))
         .route("/v1/datanodes", get(datanodes::get))
         .route("/v1/datanodes/settings", put(datanodes::put_settings))
+        .route("/v1/datanodes/refresh", post(datanodes::refresh))
         .route("/v1/safe-mode", put(datanodes::set_safe_mode))
         .route("/v1/orphans", get(datanodes::orphans).delete(datanodes::delete_orphans))
         .route("/v1/blocks/give-up", post(losses::give_up))

@@ -9,6 +9,7 @@ mod block_backup;
 mod block_manager;
 mod complete;
 mod healing;
+mod hosts;
 mod housekeeping;
 mod inline_files;
 mod runner;
@@ -40,6 +41,8 @@ pub(crate) fn start(server: &Arc<ServerState>, node: &Arc<Replica>, tasks: &mut 
     spawn(tasks, &member, teams::Teams::default);
     spawn(tasks, &member, schedules::Schedules::default);
     spawn(tasks, &member, block_manager::Blocks::default);
+    spawn(tasks, &member, || hosts::HostLists);
+    spawn(tasks, &member, || hosts::Racks);
     spawn(tasks, &member, block_backup::Dispatch::default);
     spawn(tasks, &member, block_backup::ObjectVerification::default);
     spawn(tasks, &member, block_backup::Drain::default);

@@ -419,6 +419,13 @@ impl Backend for RaftBackend {
         })
     }
 
+    async fn refresh_nodes(&self) -> Result<(), String> {
+        self.ask_leader_for_refresh().await.map_err(|error| match error {
+            HaError::Failed(reason) | HaError::Unhealthy(reason) => reason,
+            HaError::Refused(error) => error.message,
+        })
+    }
+
     async fn block_pool(&self) -> Result<BlockPool, FsError> {
         self.check_serving()?;
         if let Some(pool) = self.applied_block_pool()? {

@@ -11,6 +11,7 @@ use metafs_namespace::settings::DeclaredRole;
 use metafs_namespace::{ErrorKind, FsError, Op, Settings};
 
 use crate::serving::backend::RaftBackend;
+use crate::state::hosts::{Hosts, REFRESH_TIME};
 use crate::state::notice;
 
 /// What to do for a transition.
@@ -155,15 +156,34 @@ impl RaftBackend {
         self.wait_until_applied(done.applied_index.unwrap_or(0)).await
     }
 
+    /// Without host files and a topology, this needs no leader.
+    pub(crate) async fn ask_leader_for_refresh(&self) -> Result<(), HaError> {
+        let hosts = Hosts { server: self.server(), node: self.node() };
+        let config = &self.server().config().hosts;
+        if !config.has_host_files()
+            && !config.has_topology()
+            && matches!(hosts.has_entries(), Ok(false))
+        {
+            return Ok(());
+        }
+        let leader = self.leader_within(REFRESH_TIME + self.peer_timeout())?;
+        let done = leader.refresh_datanodes().await.map_err(failed)?;
+        self.wait_until_applied(done.applied_index.unwrap_or(0)).await?;
+        hosts.apply().map_err(|error| HaError::Failed(error.to_string()))
+    }
+
     /// Returns a client of the leader's admin API.
     fn leader(&self) -> Result<Client, HaError> {
+        self.leader_within(self.peer_timeout())
+    }
+
+    fn leader_within(&self, timeout: std::time::Duration) -> Result<Client, HaError> {
         let leader = self.node().role().borrow().leader.clone();
         let Some((_, peer)) = leader else {
             return Err(HaError::Failed("No server is active at the moment; retry".into()));
         };
         let key = self.key().read().map_err(|error| HaError::Failed(error.to_string()))?;
-        Client::with_tls(peer.admin, key, self.peer_timeout(), self.server().peers().tls())
-            .map_err(failed)
+        Client::with_tls(peer.admin, key, timeout, self.server().peers().tls()).map_err(failed)
     }
 
     async fn wait_until_active(&self) -> Result<(), HaError> {

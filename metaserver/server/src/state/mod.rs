@@ -6,6 +6,7 @@ pub(crate) mod backup_checks;
 pub(crate) mod block_backup;
 pub(crate) mod block_ids;
 pub(crate) mod certificates;
+pub(crate) mod hosts;
 pub(crate) mod live_backup;
 pub(crate) mod member_authentication;
 pub(crate) mod notice;
@@ -60,6 +61,7 @@ pub struct ServerState {
     backup: Arc<LiveStatus>,
     block_backup: block_backup::BlockBackup,
     datanodes: Arc<Datanodes>,
+    hosts: hosts::Work,
     trash: parking_lot::Mutex<Option<TrashStatus>>,
     teams: parking_lot::Mutex<Option<TeamsStatus>>,
     team_directories: TeamDirectories,
@@ -112,6 +114,7 @@ impl ServerState {
         Self {
             peers: Peers::new(KeyFile::new(&config.key_file), tls),
             block_backup: block_backup::BlockBackup::new(config.tablestore_credentials.clone()),
+            datanodes: Arc::new(Datanodes::new(config.hosts.has_host_files())),
             config,
             commit,
             started: Instant::now(),
@@ -119,7 +122,7 @@ impl ServerState {
             stopped: parking_lot::RwLock::new(None),
             is_stopped: AtomicBool::new(false),
             backup: Arc::default(),
-            datanodes: Arc::default(),
+            hosts: hosts::Work::default(),
             trash: parking_lot::Mutex::default(),
             teams: parking_lot::Mutex::default(),
             team_directories: TeamDirectories::default(),

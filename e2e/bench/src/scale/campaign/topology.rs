@@ -59,7 +59,11 @@ impl Topology {
             let rack = Some(format!("/rack-{}", host % self.racks));
             (self.address(host).to_string(), HostSettings { rack, ..HostSettings::default() })
         };
-        DatanodeSettings { dead_after_seconds, hosts: (0..self.hosts()).map(host).collect() }
+        DatanodeSettings {
+            dead_after_seconds,
+            hosts: (0..self.hosts()).map(host).collect(),
+            ..Default::default()
+        }
     }
 
     pub fn disk(self, datanode: u64, block: u64) -> usize {

@@ -4,6 +4,7 @@ mod blocks;
 pub(crate) mod finder;
 mod give_up;
 mod guard;
+mod hosts;
 pub(crate) mod move_in;
 pub(crate) mod move_out;
 pub(crate) mod network;
@@ -67,7 +68,10 @@ impl Default for Datanodes {
 
 impl Datanodes {
     /// Applies the replicated settings.
-    pub fn configure(&self, settings: DatanodeSettings) {
+    pub fn configure(&self, mut settings: DatanodeSettings) {
+        if settings.listed.hosts.is_none() {
+            settings.listed.hosts.clone_from(&self.state.read().own_hosts);
+        }
         if self.state.read().settings != settings {
             let mut state = self.state.write();
             state.datanodes.values_mut().for_each(|datanode| datanode.configure(&settings));
@@ -78,7 +82,7 @@ impl Datanodes {
     /// Adds a DataNode. One with a known UUID has moved, and keeps its replicas.
     ///
     /// # Errors
-    /// A name is too long, or there are too many DataNodes.
+    /// A name is too long, there are too many DataNodes, or the host files do not admit it.
     pub fn register(
         &self,
         registration: Registration,

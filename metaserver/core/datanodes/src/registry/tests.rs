@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use metafs_namespace::settings::{HostSettings, Service};
+use metafs_namespace::settings::{HostList, HostSettings, Service};
 use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODES};
 use proptest::prelude::*;
 use rand::{Rng, SeedableRng};
@@ -761,4 +761,24 @@ fn a_bandwidth_outlasts_the_start_of_the_manager_but_not_the_end_of_the_term() {
     // Another leader may have set a newer one.
     let _manager = crate::Manager::new(datanodes.clone(), 3, now);
     assert_eq!(sent("b", 3), None);
+}
+
+#[test]
+fn only_the_addresses_in_the_host_files_can_register_and_stay() {
+    let (datanodes, now) = (Datanodes::new(true), Instant::now());
+    assert_eq!(datanodes.register(registration("a"), now), Err(RegistrationError::NoHostList));
+    let list = |host: &str| HostList { admitted: [host.to_owned()].into(), ..Default::default() };
+    let mut settings = DatanodeSettings::default();
+    datanodes.set_own_hosts(list("127.0.0.1:9866"));
+    datanodes.configure(settings.clone());
+    datanodes.register(registration("a"), now).unwrap();
+    assert_eq!(datanodes.counts(now).live, 1);
+
+    settings.listed.hosts = Some(list("10.0.0.1"));
+    datanodes.configure(settings);
+    assert_eq!(datanodes.counts(now).live, 0);
+    assert_eq!(datanodes.heartbeat("a", heartbeat(&["a"]), now), Err(NotRegistered));
+    let renamed = Registration { host_name: "10.0.0.1".into(), ..registration("a") };
+    let error = RegistrationError::NotListed(renamed.ip);
+    assert_eq!(datanodes.register(renamed, now), Err(error));
 }

@@ -190,7 +190,8 @@ fn no_stored_or_sent_form_changes_without_a_format_version() {
 }
 
 /// The variants whose `impl Form` writes a tail, or passes that of their content on.
-const VARIANTS_WITH_TAIL: [&str; 13] = [
+const VARIANTS_WITH_TAIL: [&str; 15] = [
+    "BlockOp 02 SetSettings",
     "Body 00 File",
     "Body 02 BlockFile",
     "Mutation 02 Create",
@@ -202,6 +203,7 @@ const VARIANTS_WITH_TAIL: [&str; 13] = [
     "Op 09 RecordUpload",
     "Op 10 RemoveSubtree",
     "Op 14 CreateBlockPool",
+    "Op 15 Blocks",
     "Op 25 Follow",
     "Reply 02 Opened",
 ];

@@ -1,9 +1,10 @@
-//! What administrators decide about DataNodes. HDFS keeps it in host files and a topology script.
+//! What administrators decide about DataNodes.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::Listed;
 use crate::error::{ErrorKind, FsError};
 
 /// If this user is a superuser, the port for DataNodes serves it the calls of Hadoop's Balancer.
@@ -26,11 +27,14 @@ pub struct DatanodeSettings {
     /// By host name or IP address, with or without the data port. A DataNode without an entry is in
     /// service, in the default rack.
     pub hosts: BTreeMap<String, HostSettings>,
+    /// It applies where `hosts` says nothing. Only [`Self::relist`] changes the stored one.
+    #[serde(skip)]
+    pub listed: Box<Listed>,
 }
 
 impl Default for DatanodeSettings {
     fn default() -> Self {
-        Self { dead_after_seconds: 630, hosts: BTreeMap::new() }
+        Self { dead_after_seconds: 630, hosts: BTreeMap::new(), listed: Box::default() }
     }
 }
 

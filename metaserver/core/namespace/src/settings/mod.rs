@@ -11,6 +11,7 @@ mod former_backup;
 mod hours;
 mod inheritance;
 mod kept;
+mod listed;
 mod location;
 mod proxy_user;
 mod row;
@@ -43,6 +44,7 @@ pub use former_backup::{
 };
 pub use hours::Hours;
 pub use kept::{Keeps, KeptField, kept_fields};
+pub use listed::{HostList, Listed};
 pub use location::{
     AzureLocation, CREDENTIAL_FILES, DirectoryLocation, GcsLocation, Identity, Location,
     S3Location, TablestoreLocation,

@@ -292,6 +292,28 @@ fn the_list_for_the_takeover_needs_only_datanodes_on_which_hdfs_counts() {
 }
 
 #[test]
+fn host_files_become_fields_of_servers_or_commands_for_pods() {
+    let hosts = tempfile::NamedTempFile::new().unwrap();
+    let path = hosts.path().to_str().unwrap();
+    std::fs::write(path, "dn1:9866 # gone").unwrap();
+    let pairs =
+        [("dfs.hosts", path), ("dfs.hosts.exclude", path), ("topology.script.file.name", "/racks")];
+    let stops = |report: &Report| {
+        ["IncludeFile", "Topology", "HostFileUnreadable"]
+            .map(|code| codes(&report.findings.obstacles).contains(&code))
+    };
+    let servers = report(&pairs, &Target::Standalone);
+    let section = json!({ "includeFile": path, "excludeFile": path, "topologyScript": "/racks" });
+    assert_eq!(file(&servers, "server.yaml")["dataNodes"], section);
+    assert_eq!(stops(&servers), [false; 3]);
+    let pods = report(&pairs, &kubernetes());
+    assert!(pods.files.iter().any(|file| file.text.contains("decommission 'dn1:9866'\n")));
+    assert_eq!(stops(&pods), [true, true, false]);
+    std::fs::write(path, "dn1,dn2").unwrap();
+    assert_eq!(stops(&report(&pairs, &Target::Standalone)), [false, false, true]);
+}
+
+#[test]
 fn racks_and_states_become_quoted_commands() {
     let live = json!({
         "a:1": { "xferaddr": "10.0.0.1:1", "location": "/it's $(x)", "adminState": "In Service" },

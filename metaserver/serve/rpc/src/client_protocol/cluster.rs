@@ -107,9 +107,9 @@ pub(super) async fn set_safe_mode(call: &mut Call<'_>, request: &[u8]) -> CallRe
     encode(&SetSafeModeResponseProto { result: !causes.is_empty() })
 }
 
-/// Does nothing: there are no host files, and the settings about DataNodes apply at once.
 pub(super) async fn refresh_nodes(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
+    call.backend().refresh_nodes().await.map_err(RpcError::io)?;
     Ok(Vec::new())
 }
 

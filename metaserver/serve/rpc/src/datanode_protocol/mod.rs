@@ -16,7 +16,7 @@ mod slow;
 
 use std::time::{Duration, Instant};
 
-use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered};
+use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered, RegistrationError};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::blocks::{Block, BlockPool};
@@ -99,10 +99,13 @@ async fn register(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let version = &registration.software_version;
     let ip = Box::pin(address::find(call, &registration.datanode_id)).await?;
     let datanode = datanodes::registration(&registration.datanode_id, ip, version);
-    call.backend()
-        .datanodes()
-        .register(datanode, Instant::now())
-        .map_err(|error| RpcError::io(error.to_string()))?;
+    call.backend().datanodes().register(datanode, Instant::now()).map_err(|error| match error {
+        RegistrationError::NotListed(_) => RpcError::application(
+            "org.apache.hadoop.hdfs.server.protocol.DisallowedDatanodeException",
+            error.to_string(),
+        ),
+        _ => RpcError::io(error.to_string()),
+    })?;
     call.backend()
         .datanodes()
         .set_outside(&registration.datanode_id.datanode_uuid, call.is_outside());

@@ -22,6 +22,11 @@ impl Client {
         self.call(Method::PUT, "/v1/datanodes/settings", Some(settings)).await
     }
 
+    /// Makes the leader read its host files and its topology again.
+    pub async fn refresh_datanodes(&self) -> Result<Done, ClientError> {
+        self.call(Method::POST, "/v1/datanodes/refresh", None::<&()>).await
+    }
+
     /// Enters or leaves safe mode.
     pub async fn set_safe_mode(&self, action: SafeMode) -> Result<Done, ClientError> {
         self.call(Method::PUT, "/v1/safe-mode", Some(&action)).await

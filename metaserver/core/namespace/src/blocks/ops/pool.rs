@@ -14,6 +14,7 @@ use crate::permission::check_superuser;
 use crate::reply::Reply;
 use crate::restrictions::Action;
 use crate::rows::Rows;
+use crate::settings::DatanodeSettings;
 
 /// More block ids and generation stamps than a cluster uses in a millisecond, on average.
 const GAP_PER_MS: u64 = 64;
@@ -47,9 +48,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             BlockOp::SetSettings(settings) => {
                 settings.check()?;
-                let value = keys::encode(settings)?;
-                self.overlay.set_raw(keys::DATANODES_KEY, Some(value))?;
-                Ok(Reply::Done)
+                self.change_datanodes(|stored| {
+                    let listed = std::mem::take(&mut stored.listed);
+                    *stored = DatanodeSettings { listed, ..settings.clone() };
+                })
+            }
+            BlockOp::SetListed(listed) => {
+                self.change_datanodes(|stored| stored.relist((**listed).clone()))
             }
             BlockOp::SetSafeMode(is_on) => {
                 self.overlay.set_raw(keys::SAFE_MODE_KEY, is_on.then_some(keys::PRESENT))?;
@@ -80,6 +85,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 Ok(Reply::Done)
             }),
         }
+    }
+
+    fn change_datanodes(
+        &mut self,
+        edit: impl FnOnce(&mut DatanodeSettings),
+    ) -> Result<Reply, Failure> {
+        let key = keys::DATANODES_KEY;
+        let stored = self.overlay.raw(key)?.map(|value| keys::decode(key, &value)).transpose()?;
+        let mut settings: DatanodeSettings = stored.unwrap_or_default();
+        edit(&mut settings);
+        self.overlay.set_raw(key, Some(keys::encode(&settings)?))?;
+        Ok(Reply::Done)
     }
 
     pub(crate) fn set_rolling_upgrade(

@@ -90,21 +90,12 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         },
     ),
     (
-        "dfs.hosts dfs.hosts.exclude dfs.namenode.hosts.provider.classname",
-        Differs {
-            unless: "HostFileManager",
-            problem: "metafs reads no host files, and admits each DataNode that can connect",
-            remedy: "Restrict the network. With --datanodes, datanodes.sh has the excluded hosts",
-        },
+        "dfs.namenode.hosts.provider.classname net.topology.node.switch.mapping.impl",
+        NotNeeded("it selects the files that carry over; another class is an obstacle"),
     ),
     (
-        "net.topology.script.file.name net.topology.table.file.name
-         net.topology.node.switch.mapping.impl",
-        Differs {
-            unless: "ScriptBasedMapping",
-            problem: "metafs runs no topology script, and reads no table of racks",
-            remedy: "Assign the racks with `metactl datanodes rack`, unless datanodes.sh has them",
-        },
+        "dfs.hosts dfs.hosts.exclude net.topology.script.file.name net.topology.table.file.name",
+        NotNeeded("another class for hosts or racks is selected"),
     ),
     (
         "fs.protected.directories dfs.protected.subdirectories.enable",

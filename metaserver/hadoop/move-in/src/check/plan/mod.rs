@@ -3,6 +3,7 @@
 
 mod block_tokens;
 mod files;
+mod hosts;
 mod kerberos;
 mod ldap;
 pub(super) mod limits;
@@ -89,6 +90,8 @@ impl<'a> Plan<'a> {
         self.groups()?;
         self.security(principals)?;
         self.dead_after()?;
+        self.host_files()?;
+        self.topology()?;
         self.csrf_filter()?;
         for key in self.carried.keys() {
             warn_of_environment(self.configuration, key, self.findings);

@@ -1,0 +1,40 @@
+//! The files with which administrators of HDFS admit, retire and locate DataNodes.
+//!
+//! - `hosts` parses host files, and `resolve` turns them into the replicated list.
+//! - [`topology`] parses tables of racks, and runs scripts.
+//!
+//! Errors are messages that name the file. They quote nothing of it, because it may be the wrong one.
+
+mod hosts;
+mod resolve;
+#[cfg(test)]
+mod tests;
+pub mod topology;
+
+use std::io::{self, Read};
+use std::path::Path;
+
+pub use hosts::{Host, HostFiles};
+
+const MAX_FILE_BYTES: u64 = 4 << 20;
+
+/// Reads and parses a file. This blocks.
+fn read<T>(path: &Path, parse: fn(&str) -> Result<T, String>) -> Result<T, String> {
+    let bytes = read_bytes(path).map_err(|error| error.to_string());
+    bytes
+        .and_then(|bytes| parse(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}')))
+        .map_err(|error| format!("cannot use {}: {error}", path.display()))
+}
+
+fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
+    // A pipe would never open.
+    if !path.metadata()?.is_file() && path != Path::new("/dev/null") {
+        return Err(io::Error::other("it is not a regular file"));
+    }
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
+        return Err(io::Error::other(format!("it has more than {MAX_FILE_BYTES} bytes")));
+    }
+    Ok(bytes)
+}

@@ -1,0 +1,89 @@
+use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
+
+use metafs_namespace::settings::HostList;
+
+use crate::hosts::{combined, plain};
+use crate::{HostFiles, topology};
+
+fn joined(all: impl IntoIterator<Item = impl ToString>) -> String {
+    Vec::from_iter(all.into_iter().map(|one| one.to_string())).join(" ")
+}
+
+#[test]
+fn a_plain_file_has_words_and_comments() {
+    let hosts = plain("# a\rb c:1 #d e\r\n\n\t10.0.0.1:0 [0::1]:2 ::2").unwrap();
+    assert_eq!(joined(hosts), "b c:1 10.0.0.1 [::1]:2 ::2");
+    for word in ["a,b", "a:65536", "\0\0", "-a", "10.0.", "{}"] {
+        assert!(plain(&format!("a\n{word}")).unwrap_err().starts_with("line 2 "), "{word}");
+    }
+}
+
+#[test]
+fn a_combined_file_restricts_only_with_a_host_in_service() {
+    let entries = [
+        r#"{"hostName": "::1", "port": "1", "adminState": "DECOMMISSIONED"}"#,
+        r#"{"hostName": "::2", "adminState": "IN_MAINTENANCE", "maintenanceExpireTimeInMS": 5}"#,
+        r#"{"hostName": "::3", "adminState": "IN_MAINTENANCE"}"#,
+        r#"{"hostName": "::4", "upgradeDomain": "u"}"#,
+    ];
+    let files = combined(&format!("[{}]", entries.join(","))).unwrap();
+    assert_eq!(combined(&entries.join("\n")).unwrap(), files);
+    let list = files.list(BTreeMap::new(), &HostList::default(), 5).unwrap();
+    assert_eq!(joined(list.admitted), "::2 ::3 ::4 [::1]:1");
+    assert_eq!(joined(list.excluded), "[::1]:1");
+    assert_eq!(joined(list.maintenance.keys()), "::3");
+    assert!(combined(&entries[..3].concat()).unwrap().admitted.is_empty());
+}
+
+#[test]
+fn a_cut_or_mistyped_combined_file_is_an_error() {
+    for (text, cause) in [
+        ("", "it is empty"),
+        (r#"{"hostName": "a"} {"host"#, "invalid JSON"),
+        (r#"[{"hostName": "a", "adminstate": "DECOMMISSIONED"}]"#, "field"),
+        (r#"[{"hostName": "a", "port": -1}]"#, "entry 1"),
+    ] {
+        assert!(combined(text).unwrap_err().contains(cause), "{text}");
+    }
+}
+
+#[test]
+fn a_name_that_no_longer_resolves_keeps_its_addresses() {
+    let hosts = plain("a:1").unwrap();
+    let files = HostFiles { admitted: hosts.clone(), excluded: hosts, maintenance: Vec::new() };
+    let list = |found: Vec<String>, former: &HostList| {
+        files.list([("a".to_owned(), found)].into(), former, 0)
+    };
+    let first = list(vec!["10.0.0.1".into()], &HostList::default()).unwrap();
+    assert_eq!(joined(&first.admitted), "10.0.0.1:1");
+    assert_eq!(joined(&first.excluded), "10.0.0.1:1 a:1");
+    assert_eq!(list(Vec::new(), &first).unwrap(), first);
+    assert!(list(Vec::new(), &HostList::default()).unwrap_err().starts_with("none of the names"));
+}
+
+#[test]
+fn a_table_has_the_racks_of_addresses() {
+    let racks = topology::table("# /a\nname /b\n10.0.0.1\t/c/\n10.0.0.2 /d x\n").unwrap();
+    assert_eq!(joined(racks.values()), "/c");
+    assert!(topology::table("10.0.0.1 c").unwrap_err().starts_with("line 1 "));
+}
+
+#[tokio::test]
+async fn a_script_is_bounded_in_time_and_output() {
+    let dir = tempfile::tempdir().unwrap();
+    let script = dir.path().join("racks");
+    let text = "#!/bin/sh\ncase $1 in *1) printf '/r/%s ' $1;; *2) echo /a; exit 3;; \
+                *3) seq 100000;; *4) echo /a /b;; *5) sleep 60;; esac\n";
+    std::fs::write(&script, text).unwrap();
+    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o700)).unwrap();
+    let ask = |last: u8, ms| {
+        topology::ask_script(&script, [10, 0, 0, last].into(), Duration::from_millis(ms))
+    };
+    assert_eq!(ask(1, 60_000).await.unwrap(), "/r/10.0.0.1");
+    for (last, cause) in [(2, "status: 3"), (3, "more than 4096"), (4, "one rack")] {
+        assert!(ask(last, 60_000).await.unwrap_err().contains(cause), "{cause}");
+    }
+    assert!(ask(5, 50).await.unwrap_err().contains("did not exit"));
+}

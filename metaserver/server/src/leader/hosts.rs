@@ -1,0 +1,57 @@
+//! Reads the host files for the first time, ends maintenance, and finds the racks of new DataNodes.
+//!
+//! A new leader does not read its host files, because its copies may be outdated.
+
+use std::time::Duration;
+
+use super::runner::{Duty, IDLE_PAUSE, Member, Step, Term};
+use crate::state::hosts::Hosts;
+use crate::state::now_ms;
+
+pub(super) struct HostLists;
+
+impl Duty for HostLists {
+    const NAME: &'static str = "the host files";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
+
+    async fn lead(&mut self, member: &Member, _term: Term) -> Step {
+        self.follow(member).await?;
+        let (hosts, now) =
+            (Hosts { server: &member.server, node: &member.node }, now_ms().unsigned_abs());
+        let list = hosts.listed()?.hosts;
+        if list.is_none() && member.server.config().hosts.has_host_files() {
+            hosts.replicate_files().await?;
+        } else if list.is_some_and(|list| list.maintenance.values().any(|until| *until <= now)) {
+            let expiry = hosts.change(|listed| {
+                if let Some(list) = &mut listed.hosts {
+                    list.maintenance.retain(|_, until| *until > now);
+                }
+            });
+            expiry.await?;
+        }
+        Ok(IDLE_PAUSE)
+    }
+
+    /// In the rolling restart that turns host files on, the leader gets them last.
+    async fn follow(&mut self, Member { server, node }: &Member) -> Step {
+        let hosts = Hosts { server, node };
+        if server.datanodes().awaits_host_list() && hosts.listed()?.hosts.is_none() {
+            server.datanodes().set_own_hosts(hosts.read_files().await?);
+            hosts.apply()?;
+        }
+        Ok(IDLE_PAUSE)
+    }
+}
+
+pub(super) struct Racks;
+
+impl Duty for Racks {
+    const NAME: &'static str = "the topology";
+    const RUNS_BEFORE_TAKEOVER: bool = true;
+    const ERROR_PAUSE: Duration = Duration::from_secs(5);
+
+    async fn lead(&mut self, Member { server, node }: &Member, _term: Term) -> Step {
+        let has_more = Hosts { server, node }.find_racks(false).await?;
+        Ok(if has_more { Duration::ZERO } else { IDLE_PAUSE })
+    }
+}
