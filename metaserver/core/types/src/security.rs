@@ -36,6 +36,10 @@ pub enum SecurityReason {
     LdapIncomplete,
     /// The members do not authenticate clients alike, or one does not authenticate them at all.
     AuthenticationDiffers,
+    /// The operating system does not answer searches for groups.
+    SystemGroupsUnavailable,
+    /// The file of `security.policyFile` cannot be read, or has an invalid list.
+    PolicyInvalid,
     /// A reason of a newer server.
     #[serde(other)]
     Other,
@@ -55,6 +59,8 @@ impl SecurityReason {
             Self::TokenKeysMissing => "TokenKeysMissing",
             Self::LdapIncomplete => "LdapIncomplete",
             Self::AuthenticationDiffers => "AuthenticationDiffers",
+            Self::SystemGroupsUnavailable => "SystemGroupsUnavailable",
+            Self::PolicyInvalid => "PolicyInvalid",
             Self::Other => "Other",
         }
     }

@@ -32,7 +32,7 @@ method_table! {
 method_table! {
     /// Runs a method of `RefreshAuthorizationPolicyProtocol`.
     fn dispatch_refresh_authorization_policy {
-        "refreshServiceAcl" => refresh,
+        "refreshServiceAcl" audit "refreshServiceAcl" => refresh_policy,
     }
 }
 
@@ -78,8 +78,9 @@ async fn groups_for_user(call: &mut Call<'_>, request: &[u8]) -> CallResult {
                 || FsError::new(ErrorKind::Retriable, "Too many clients ask for groups; retry");
             let found = directory.inquire(&user).await.ok_or_else(busy)?;
             if *found == [UNKNOWN_GROUPS] {
-                let message =
-                    format!("Cannot get the groups of {user}: the search in LDAP has failed");
+                let message = format!(
+                    "Cannot get the groups of {user}: the search in LDAP or NSS has failed"
+                );
                 return Err(FsError::new(ErrorKind::Io, message).into());
             }
             groups::caller_with(settings, &user, &found)
@@ -94,6 +95,15 @@ async fn refresh_groups(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     call.require_superuser()?;
     if let Some(directory) = call.backend().groups() {
         directory.forget();
+    }
+    Ok(Vec::new())
+}
+
+async fn refresh_policy(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
+    call.require_superuser()?;
+    if let Some(policy) = call.backend().security().policy.clone() {
+        let kept = |why| FsError::new(ErrorKind::Io, format!("The former lists stay: {why}"));
+        policy.refresh().await.map_err(kept)?;
     }
     Ok(Vec::new())
 }

@@ -1,6 +1,7 @@
 //! The context of a connection: its user and address.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 
 use metafs_auth::Identity;
@@ -21,6 +22,8 @@ pub(crate) struct ConnectionContext {
     /// The address at which the client has reached this server.
     pub(crate) local: SocketAddr,
     pub(crate) go_client: Option<GoClient>,
+    /// The last [`crate::policy::Admission`], or 0.
+    pub(crate) admission: AtomicU64,
     cache: Mutex<Cache>,
 }
 
@@ -40,7 +43,15 @@ impl ConnectionContext {
         local: SocketAddr,
         go_client: Option<GoClient>,
     ) -> Self {
-        Self { identity, peer, ip, local, go_client, cache: Mutex::default() }
+        Self {
+            identity,
+            peer,
+            ip,
+            local,
+            go_client,
+            admission: AtomicU64::new(0),
+            cache: Mutex::default(),
+        }
     }
 
     /// Makes [`ConnectionContext::caller`] use the present groups of the directory.

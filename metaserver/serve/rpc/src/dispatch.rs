@@ -19,7 +19,7 @@ use crate::peer::Peer;
 use crate::proto::common::{RequestHeaderProto, RpcRequestHeaderProto};
 use crate::protocols::Protocol;
 use crate::server::RpcServer;
-use crate::{access, caller_context, go_client, wire};
+use crate::{access, caller_context, go_client, policy, wire};
 
 /// A response of up to so many bytes is sent even if the memory for requests is exhausted.
 const MAX_UNCOUNTED: usize = 16 << 10;
@@ -135,6 +135,9 @@ async fn handle(call: &mut Call<'_>, mut frame: &[u8]) -> CallResult {
     };
     if version != Protocol::VERSION {
         return Err(RpcError::protocol_version_mismatch(&name, version, Protocol::VERSION));
+    }
+    if let Some(admission) = policy::missing(call, protocol) {
+        Box::pin(policy::admit(call, admission, protocol, &method)).await?;
     }
     if let (Some(directory), Ok(settings)) = (call.backend().groups(), &call.settings)
         && !matches!(protocol, Protocol::Datanode | Protocol::Lifeline)

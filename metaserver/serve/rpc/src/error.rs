@@ -21,6 +21,8 @@ pub(crate) struct RpcError {
     pub(crate) kind: Option<ErrorKind>,
 }
 
+pub(crate) const AUTHORIZATION: &str =
+    "org.apache.hadoop.security.authorize.AuthorizationException";
 const RPC_SERVER: &str = "org.apache.hadoop.ipc.RpcServerException";
 const FATAL: &str = "org.apache.hadoop.ipc.Server$FatalRpcServerException";
 const VERSION_MISMATCH: &str = "org.apache.hadoop.ipc.RPC$VersionMismatch";
@@ -86,8 +88,7 @@ impl RpcError {
 
     /// A user that the client may not act as. Closes the connection.
     pub(crate) fn unauthorized(message: impl Into<String>) -> Self {
-        let class = "org.apache.hadoop.security.authorize.AuthorizationException";
-        Self::fatal(class, message.into(), Code::FatalUnauthorized)
+        Self::fatal(AUTHORIZATION, message.into(), Code::FatalUnauthorized)
     }
 
     /// An error of the handshake. Hadoop's client passes it to its calls, which may then retry.

@@ -44,6 +44,7 @@ mod metrics;
 mod namenode_protocol;
 mod namespace_info;
 mod peer;
+mod policy;
 mod protocols;
 mod server;
 mod upgrade_status;

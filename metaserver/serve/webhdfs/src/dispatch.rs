@@ -15,11 +15,13 @@ use http::{Method, Request, Response, StatusCode};
 use hyper::body::{Body as _, Incoming};
 use metafs_auth::{AuthMethod, Identity, Visitor, audit};
 use metafs_frontend::groups;
+use metafs_frontend::security::policy;
 use metafs_load::usage::Operation;
 use metafs_load::{Lane, Share, cost};
 use metafs_namespace::principal::check_name;
 use metafs_namespace::{Caller, ErrorKind, FsError};
 use metafs_ports::Client;
+use metafs_service_policy::Service;
 
 use crate::auth::routes::{FSCK, is_webhdfs};
 use crate::auth::verify::identity_of;
@@ -194,6 +196,11 @@ impl WebHdfsServer {
             &identity.user,
         )
         .await;
+        if op.has_two_steps() && self.backend.security().policy.is_some() {
+            // In HDFS, a DataNode serves the contents, and calls the NameNode as this user.
+            let (user, proxy) = (&identity.user, identity.real_user.as_deref());
+            Box::pin(policy::authorize(&*self.backend, Service::Client, user, proxy, None)).await?;
+        }
         let tokens = match origin.sender.filter(|_| op.has_two_steps()) {
             Some(sender) => Box::pin(sender.redirect_tokens(&*self.backend)).await?,
             None => None,

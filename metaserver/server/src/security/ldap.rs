@@ -7,17 +7,15 @@ use futures::future::BoxFuture;
 use metafs_admin_api::SecurityReason;
 use metafs_config::LdapConfig;
 use metafs_frontend::groups::{GroupNames, GroupSource};
-use metafs_ldap::{Bind, Directory, GroupCache, Lifetimes, Symptoms};
+use metafs_groups::{GroupCache, Lifetimes};
+use metafs_ldap::{Bind, Directory, Symptoms};
 use metafs_namespace::caller::UNKNOWN_GROUPS;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::probe;
+use super::probe::{self, PROBE_USER};
 use crate::state::ServerState;
 use crate::state::security_problems::{Check, Finding};
-
-/// The user that the probe searches for. It need not exist.
-const PROBE_USER: &str = "metafs-probe";
 
 pub(super) struct LdapGroups {
     directory: Arc<Directory>,

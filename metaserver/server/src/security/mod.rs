@@ -8,7 +8,9 @@ mod checks;
 mod kerberos;
 mod ldap;
 pub(crate) mod members;
+mod policy;
 mod probe;
+mod system_groups;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,6 +27,7 @@ use crate::system::tasks::Tasks;
 use accounts::Accounts;
 use checks::Checks;
 use ldap::LdapGroups;
+use system_groups::SystemGroups;
 
 /// How the frontends learn who a client is.
 #[derive(Clone)]
@@ -62,13 +65,15 @@ pub(crate) async fn start(
     if let Some(accounts) = &accounts {
         tasks.spawn("the check of the API server", accounts.clone().watch(problems.clone()));
     }
-    let groups = config.ldap.clone().map(|ldap| Arc::new(LdapGroups::new(ldap)));
-    if let Some(groups) = &groups {
-        tasks.spawn("the check of LDAP", groups.clone().watch(server.clone()));
-    }
+    let groups = start_groups(server, tasks);
+    let policy = match &config.policy_file {
+        Some(file) => Some(policy::wait_until_valid(file, problems).await),
+        None => None,
+    };
     let security = Arc::new(Security {
         kerberos,
         service_accounts: accounts.map(|accounts| accounts as _),
+        policy,
         keyring: Keyring::new(key),
         ..policies(config)
     });
@@ -80,7 +85,19 @@ pub(crate) async fn start(
             "without security.tls, tokens and Raft's messages cross the network in clear"
         );
     }
-    Access { security, groups: groups.map(|groups| groups as _) }
+    Access { security, groups }
+}
+
+fn start_groups(server: &Arc<ServerState>, tasks: &mut Tasks) -> Option<Arc<dyn GroupSource>> {
+    let config = &server.config().security;
+    if let Some(ldap) = config.ldap.clone() {
+        let groups = Arc::new(LdapGroups::new(ldap));
+        tasks.spawn("the check of LDAP", groups.clone().watch(server.clone()));
+        return Some(groups);
+    }
+    let groups = Arc::new(SystemGroups::new(config.system_groups.clone()?));
+    tasks.spawn("the check of NSS", groups.clone().watch(server.security_problems().clone()));
+    Some(groups)
 }
 
 fn policies(config: &SecurityConfig) -> Security {

@@ -6,6 +6,9 @@ use tokio::sync::Notify;
 
 use crate::state::security_problems::{Check, Finding, Problems};
 
+/// The user whose groups a probe searches for. It need not exist.
+pub(super) const PROBE_USER: &str = "metafs-probe";
+
 const MIN_PAUSE: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_secs(30);
 

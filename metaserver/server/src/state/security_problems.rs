@@ -26,6 +26,8 @@ pub(crate) enum Check {
     TokenKeys,
     TokenReview,
     Ldap,
+    SystemGroups,
+    Policy,
 }
 
 #[derive(Clone, Debug, Default)]

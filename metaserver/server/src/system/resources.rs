@@ -30,6 +30,9 @@ const OTHER_FILES: usize = 48;
 /// File descriptors for connections to an LDAP server.
 const LDAP_FILES: u64 = 20;
 
+/// File descriptors that the searches for groups of the operating system open.
+const NSS_FILES: u64 = 64;
+
 /// File descriptors for the keytab, the API server, and contents that are relayed to DataNodes.
 const AUTHENTICATION_FILES: u64 = 224;
 
@@ -76,6 +79,7 @@ impl Resources {
     /// Returns what is left beside the connections and files that `security` needs.
     pub fn beside(self, security: &SecurityConfig) -> Self {
         let reserved = u64::from(security.ldap.is_some()) * LDAP_FILES
+            + u64::from(security.system_groups.is_some()) * NSS_FILES
             + u64::from(security.authenticates()) * AUTHENTICATION_FILES;
         Self { open_files: self.open_files.saturating_sub(reserved), ..self }
     }

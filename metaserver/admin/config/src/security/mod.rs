@@ -64,6 +64,12 @@ pub(crate) fn complete(
         }
     }
     section.lifetimes(security)?;
+    section.resolve(&mut security.policy_file);
+    if let Some(groups) = &security.system_groups {
+        section.require(security.ldap.is_none(), "systemGroups", "cannot be combined with ldap")?;
+        let has_time = groups.timeout_seconds > 0;
+        section.require(has_time, "systemGroups.timeoutSeconds", "must be at least 1")?;
+    }
     security.ldap.as_mut().map_or(Ok(()), |ldap| section.ldap(ldap))
 }
 
@@ -100,6 +106,8 @@ impl Section<'_> {
             ("tls", security.tls.is_some()),
             ("kerberos", security.kerberos.is_some()),
             ("serviceAccounts", security.service_accounts.is_some()),
+            ("systemGroups", security.system_groups.is_some()),
+            ("policyFile", security.policy_file.is_some()),
             ("ldap", security.ldap.is_some()),
         ] {
             self.require(is_set || !self.has(field), field, "is empty: fill it in or remove it")?;

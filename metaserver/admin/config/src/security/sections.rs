@@ -29,6 +29,9 @@ pub struct SecurityConfig {
     pub tokens: TokensConfig,
     pub block_tokens: BlockTokensConfig,
     pub ldap: Option<LdapConfig>,
+    pub system_groups: Option<SystemGroupsConfig>,
+    /// A `hadoop-policy.xml`, which says who may use each protocol of Hadoop RPC.
+    pub policy_file: Option<PathBuf>,
 }
 
 impl Default for SecurityConfig {
@@ -44,6 +47,8 @@ impl Default for SecurityConfig {
             tokens: TokensConfig::default(),
             block_tokens: BlockTokensConfig::default(),
             ldap: None,
+            system_groups: None,
+            policy_file: None,
         }
     }
 }
@@ -256,6 +261,29 @@ impl Default for LdapConfig {
             cache_seconds: 300,
             negative_cache_seconds: 30,
             timeout_seconds: 5,
+        }
+    }
+}
+
+/// Groups from the operating system. The times mean the same as in [`LdapConfig`].
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct SystemGroupsConfig {
+    /// Users who have only the groups that the settings list.
+    pub except_users: Vec<String>,
+    pub cache_seconds: u32,
+    pub negative_cache_seconds: u32,
+    pub timeout_seconds: u32,
+}
+
+impl Default for SystemGroupsConfig {
+    fn default() -> Self {
+        Self {
+            except_users: Vec::new(),
+            cache_seconds: 300,
+            negative_cache_seconds: 30,
+            // With a cold cache, SSSD can need many seconds for a user with many groups.
+            timeout_seconds: 30,
         }
     }
 }

@@ -13,6 +13,7 @@ mod deprecated;
 mod encoding;
 mod entities;
 mod namenodes;
+mod policy;
 #[cfg(test)]
 mod tests;
 mod values;
@@ -73,6 +74,9 @@ pub struct Configuration {
     values: BTreeMap<String, String>,
     environment: Environment,
     missing_includes: Vec<PathBuf>,
+    /// The keys that a later file cannot change.
+    finals: BTreeSet<String>,
+    policy_file: Option<PathBuf>,
     /// The keys of `values` that a daemon has from Hadoop's defaults.
     defaults: BTreeSet<String>,
     origin: Origin,
@@ -105,7 +109,13 @@ impl Configuration {
             return Err(Error::file(directory, problem));
         }
         let xml::Contents { properties, missing_includes, origin } = xml::read(directory, &files)?;
-        Ok(Self { missing_includes, origin, ..Self::merge(properties, environment.clone()) })
+        let policy_file = policy::file_in(directory, environment);
+        Ok(Self {
+            missing_includes,
+            policy_file,
+            origin,
+            ..Self::merge(properties, environment.clone())
+        })
     }
 
     /// A configuration with these keys and values, and an empty environment.
@@ -137,6 +147,8 @@ impl Configuration {
             values,
             environment,
             missing_includes: Vec::new(),
+            finals,
+            policy_file: None,
             defaults: BTreeSet::new(),
             origin: Origin::Unknown,
         }

@@ -46,6 +46,10 @@ impl Environment {
         Self { variables, properties }
     }
 
+    pub(super) fn property(&self, name: &str) -> Option<&str> {
+        self.properties.get(name).map(String::as_str)
+    }
+
     /// `reference` is what follows `env.`.
     fn variable<'a>(&'a self, reference: &'a str) -> Option<&'a str> {
         let get = |name: &str| self.variables.get(name).map(String::as_str);

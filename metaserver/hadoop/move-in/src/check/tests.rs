@@ -14,6 +14,8 @@ const PLAIN: [(&str, &str); 3] = [
 
 const BLOCK_TOKENS: (&str, &str) = ("dfs.block.access.token.enable", "true");
 
+const AUTHORIZATION: (&str, &str) = ("hadoop.security.authorization", "true");
+
 const KERBEROS: [(&str, &str); 5] = [
     ("dfs.namenode.keytab.file", "/nn.keytab"),
     ("dfs.datanode.kerberos.principal", "dn/_HOST@R"),
@@ -89,12 +91,13 @@ fn each_key_is_accounted_for_and_no_secret_is_shown() {
     for target in [Target::Standalone, kubernetes()] {
         let report = secure_sample(&target);
         assert_eq!(report.findings.obstacles, []);
+        let left = Vec::from_iter((target != Target::Standalone).then_some(AUTHORIZATION.0));
         let keys_with = |result| report.keys.iter().filter(move |key| key.result == result);
-        let reported: Vec<_> = keys_with(KeyResult::Reported).map(|key| &key.key).collect();
-        assert_eq!(reported, ["com.example.password", "hadoop.security.authorization", "realm"]);
+        let reported: Vec<_> = keys_with(KeyResult::Reported).map(|key| &*key.key).collect();
+        assert_eq!(reported, [vec!["com.example.password"], left.clone(), vec!["realm"]].concat());
         let warnings = &report.findings.warnings;
         assert_eq!(examples(warnings, "UnknownKey"), ["com.example.password", "realm"]);
-        assert_eq!(examples(warnings, "NotCarriedOver"), ["hadoop.security.authorization"]);
+        assert_eq!(examples(warnings, "NotCarriedOver"), left);
         assert!(keys_with(KeyResult::CarriedOver).any(|key| key.key == "dfs.blocksize"));
         assert!(!format!("{report:?}").contains("top-secret"));
     }
@@ -164,17 +167,22 @@ fn keys_that_metafs_cannot_honour_stop_the_move() {
 #[test]
 fn what_only_a_resource_rejects_stops_only_a_move_to_kubernetes() {
     let without_krb5_conf = Target::Kubernetes { krb5_conf: None };
+    let for_resource = |pairs: &[(&str, &str)]| {
+        report(&[&[("dfs.permissions.enabled", "false")][..], pairs].concat(), &without_krb5_conf)
+    };
     for (pairs, expected) in [
         (&[("dfs.nameservices", "HDFS+1"), ("fs.defaultFS", "hdfs://nn")][..], "NameserviceName"),
         (&[("dfs.permissions.superusergroup", "domain admins")], "SettingInvalid"),
         (&KERBEROS, "Krb5Conf"),
+        (&[("dfs.permissions.enabled", "true")], "Groups"),
+        (&[("hadoop.proxyuser.hue.groups", "staff")], "Groups"),
         (&[BLOCK_TOKENS], "BlockTokens"),
     ] {
-        assert_eq!(codes(&report(pairs, &without_krb5_conf).findings.obstacles), [expected]);
+        assert_eq!(codes(&for_resource(pairs).findings.obstacles), [expected]);
         assert!(report(pairs, &Target::Standalone).possible);
     }
     let unusual = [("dfs.nameservices", "HDFS_1.a"), ("fs.defaultFS", "hdfs://nn")];
-    assert!(report(&unusual, &without_krb5_conf).possible);
+    assert!(for_resource(&unusual).possible);
 }
 
 #[test]
@@ -188,6 +196,42 @@ fn block_tokens_without_kerberos_carry_over_with_their_times_and_encryption() {
     assert_eq!(security["blockTokens"]["enabled"], true);
     assert_eq!(security["blockTokens"]["lifetimeSeconds"], 120);
     assert_eq!(security["encryptDataTransfer"], true);
+}
+
+#[test]
+fn groups_of_the_system_carry_over_and_those_of_a_plugin_stop_the_move() {
+    let pairs = [
+        ("hadoop.security.groups.cache.secs", "60"),
+        ("hadoop.user.group.static.mapping.overrides", "etl=jobs;guest="),
+    ];
+    assert_eq!(
+        file(&report(&pairs, &Target::Standalone), "server.yaml")["security"]["systemGroups"],
+        json!({ "cacheSeconds": 60, "exceptUsers": ["etl", "guest"] })
+    );
+    let plugin = report(&[("hadoop.security.group.mapping", "a.Plugin")], &Target::Standalone);
+    assert_eq!(examples(&plugin.findings.obstacles, "Groups"), ["a.Plugin"]);
+}
+
+#[test]
+fn the_policy_carries_over_whole_or_stops_the_move() {
+    let unknown = report(&[AUTHORIZATION], &Target::Standalone);
+    assert_eq!(codes(&unknown.findings.obstacles), ["ServicePolicyUnknown"]);
+
+    let policy = tempfile::NamedTempFile::new().unwrap();
+    let (key, blocked) = ("security.client.protocol.acl", "security.client.protocol.acl.blocked");
+    let property = format!("<property><name>{key}</name><value> ${{team}}</value></property>");
+    std::fs::write(&policy, format!("<configuration>{property}</configuration>")).unwrap();
+    let pairs = [AUTHORIZATION, ("team", "r&d"), (key, "*"), (blocked, "joe")];
+    let configuration = plain_with(&pairs).with_policy_file(policy.path());
+    let obstacles = try_check(&configuration, &kubernetes(), None).unwrap().findings.obstacles;
+    assert_eq!(examples(&obstacles, "ServicePolicy"), ["security.client.protocol"]);
+
+    let files = try_check(&configuration, &Target::Standalone, None).unwrap().files;
+    let written = files.iter().find(|file| file.name == "hadoop-policy.xml").unwrap();
+    std::fs::write(&policy, &written.text).unwrap();
+    let of_server = Configuration::from_pairs([]).with_policy_file(policy.path());
+    let values = of_server.policy(metafs_service_policy::Policy::keys()).unwrap();
+    assert_eq!(json!(values), json!({ key: " r&d", blocked: "joe" }));
 }
 
 #[test]

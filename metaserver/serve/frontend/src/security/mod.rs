@@ -5,6 +5,7 @@
 
 pub mod housekeeping;
 mod keyring;
+pub mod policy;
 pub(crate) mod settings;
 
 pub use keyring::Keyring;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use metafs_namespace::{ErrorKind, FsError, principal};
 use metafs_sasl::{Kerberos, Protection};
+use metafs_service_policy::Refreshable;
 
 use super::keyring::Keyring;
 
@@ -25,6 +26,8 @@ pub struct Security {
     /// Whether blocks need tokens even if clients do not authenticate.
     pub always_block_tokens: bool,
     pub keyring: Keyring,
+    /// The lists of `hadoop-policy.xml`.
+    pub policy: Option<Arc<Refreshable>>,
 }
 
 /// Verifies the tokens of Kubernetes' ServiceAccounts.
@@ -98,6 +101,7 @@ impl Default for Security {
             block_tokens: BlockTokenPolicy::default(),
             always_block_tokens: false,
             keyring: Keyring::default(),
+            policy: None,
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The start of a connection: its header, SASL if the client asks for it, and the context.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_auth::Identity;
@@ -41,7 +42,7 @@ const LINGER: Duration = Duration::from_secs(1);
 
 /// The protocol that a client speaks.
 pub(super) enum Opening {
-    Rpc(ConnectionContext),
+    Rpc(Arc<ConnectionContext>),
     /// The input still has all bytes.
     DataTransfer,
 }
@@ -86,7 +87,8 @@ pub(super) async fn run(
     }
     let is_active = backend.ha_state() == Role::Active;
     let go_client = GoClient::recognize(&header, is_active, Instant::now());
-    Ok(Opening::Rpc(ConnectionContext::new(identity, peer, ip, client.local(), go_client)))
+    let context = ConnectionContext::new(identity, peer, ip, client.local(), go_client);
+    Ok(Opening::Rpc(Arc::new(context)))
 }
 
 /// Sends the error of a failed handshake.

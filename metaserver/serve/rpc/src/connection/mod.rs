@@ -88,7 +88,6 @@ pub(crate) async fn serve(
     };
     let reason = match until_shutdown(shutdown, handshake).await {
         Some(Ok(Opening::Rpc(context))) => {
-            let context = Arc::new(context);
             let reason = calls::run(&mut transport, server, client, &context, shutdown).await;
             if reason.is_unprotected() {
                 Attempt::of(&context.identity).report(server, ip, &reason);

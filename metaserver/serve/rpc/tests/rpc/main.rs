@@ -10,6 +10,7 @@ mod hostile;
 mod inline;
 mod inotify;
 mod limits;
+mod policy;
 mod router;
 mod secure;
 mod snapshots;

@@ -5,5 +5,6 @@ mod datanodes;
 mod hostile;
 mod limits;
 mod ops;
+mod policy;
 mod secure;
 mod snapshots;

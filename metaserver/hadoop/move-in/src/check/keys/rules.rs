@@ -84,9 +84,8 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         "hadoop.security.authorization",
         Differs {
             unless: "false",
-            problem: "metafs reads no hadoop-policy.xml, so each principal with a user may connect",
-            remedy: "If that file restricts anything, use auth_to_local rules or the network \
-                     instead",
+            problem: "A MetadataCluster reads no hadoop-policy.xml",
+            remedy: "Use standalone servers if you need its lists",
         },
     ),
     (

@@ -35,6 +35,7 @@ impl Plan<'_> {
             true => vec![self.resource(sizes)],
             false => self.standalone(sizes),
         };
+        files.extend(self.policy_file.take());
         self.commands.extend(commands);
         if !self.commands.is_empty() {
             self.findings.warn(Finding::new(

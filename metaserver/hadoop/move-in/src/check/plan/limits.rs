@@ -111,6 +111,15 @@ pub(in crate::check) const OF_LDAP: [Number; 4] = [
     ),
 ];
 
+pub(super) const OF_SYSTEM_GROUPS: [Number; 2] = [
+    seconds("hadoop.security.groups.cache.secs", SECOND, "systemGroups.cacheSeconds"),
+    seconds(
+        "hadoop.security.groups.negative-cache.secs",
+        SECOND,
+        "systemGroups.negativeCacheSeconds",
+    ),
+];
+
 impl Number {
     /// Negative numbers count as 0, which for Hadoop mostly means the same.
     fn read(&self, configuration: &Configuration) -> Result<Option<u64>, Error> {

@@ -7,6 +7,8 @@ mod hosts;
 mod kerberos;
 mod ldap;
 pub(super) mod limits;
+mod policy;
+mod system_groups;
 mod users;
 
 use std::collections::BTreeMap;
@@ -51,6 +53,7 @@ pub(super) struct Plan<'a> {
     spec: Value,
     settings: Value,
     server: Value,
+    policy_file: Option<File>,
     /// Lines of a shell script.
     commands: Vec<String>,
     /// The fields by the keys that they come from.
@@ -71,6 +74,7 @@ impl<'a> Plan<'a> {
             spec: json!({}),
             settings: json!({}),
             server: json!({}),
+            policy_file: None,
             commands: Vec::new(),
             carried: BTreeMap::new(),
         }
@@ -88,6 +92,7 @@ impl<'a> Plan<'a> {
         self.limits()?;
         self.users(superuser)?;
         self.groups()?;
+        self.policy()?;
         self.security(principals)?;
         self.dead_after()?;
         self.host_files()?;

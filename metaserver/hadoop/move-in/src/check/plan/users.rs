@@ -97,11 +97,16 @@ impl Plan<'_> {
         Ok(())
     }
 
-    fn check_overrides(&mut self) -> Result<(), Error> {
+    /// The users to whom HDFS gives only their listed groups.
+    pub(super) fn overridden_users(&self) -> Result<Vec<String>, Error> {
         let text = self.configuration.get(OVERRIDES)?.unwrap_or_default();
         let users = text.split(';').filter_map(|entry| entry.split('=').next()).map(str::trim);
         // Hadoop's own default lists the anonymous user of its web pages.
-        let users = Vec::from_iter(users.filter(|user| !matches!(*user, "" | "dr.who")));
+        Ok(users.filter(|user| !matches!(*user, "" | "dr.who")).map(str::to_owned).collect())
+    }
+
+    fn check_overrides(&mut self) -> Result<(), Error> {
+        let users = self.overridden_users()?;
         if !users.is_empty() {
             let finding = Finding::new(
                 "GroupOverrides",
@@ -120,17 +125,6 @@ impl Plan<'_> {
             self.check_overrides()?;
             return self.ldap(key);
         }
-        let field = if self.is_for_kubernetes() {
-            "spec.permissions.users"
-        } else {
-            "the setting `groups`"
-        };
-        self.findings.warn(Finding::new(
-            "Groups",
-            "The NameNode gets groups from its operating system or from a plugin, and metafs \
-             does not",
-            format!("List the groups of all users in {field}, or set security.ldap"),
-        ));
-        Ok(())
+        self.system_groups(key)
     }
 }

@@ -28,6 +28,7 @@ security:
     groupNameAttribute: cn
     url: ldaps://dc1:636,ldaps://dc2:636
     userFilter: (&(objectClass=user)(sAMAccountName={user}))
+  policyFile: hadoop-policy.xml
   protection:
   - privacy
   - authentication

@@ -1,7 +1,7 @@
 //! Keeps the groups of users, and bounds the searches for them.
 //!
 //! An entry that is in use is refreshed in the background after half of its life, so an active
-//! user waits only once. No entry outlives its time, even if the LDAP server is down.
+//! user waits only once. No entry outlives its time, even if the directory is down.
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -150,7 +150,7 @@ impl GroupCache {
         timeout(limit, searching)
             .await
             .ok()
-            .with_context(|| format!("LDAP gives no answer in {limit:?}"))?
+            .with_context(|| format!("the directory gives no answer in {limit:?}"))?
     }
 
     /// Starts a search unless one runs for this user. `None`: there are too many.
@@ -176,7 +176,7 @@ impl GroupCache {
             return;
         }
         let found = self.search(&user).await.inspect_err(|error| {
-            tracing::warn!(user, error = format!("{error:#}"), "cannot get the groups from LDAP");
+            tracing::warn!(user, error = format!("{error:#}"), "cannot get the groups of a user");
         });
         let mut searches = self.searches.lock();
         let entry = self.lifetimes.entry(found.ok(), self.entries.peek(&user), Instant::now());

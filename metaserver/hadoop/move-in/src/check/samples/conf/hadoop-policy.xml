@@ -1,0 +1,3 @@
+<configuration>
+  <property><name>security.client.protocol.acl</name><value>*</value></property>
+</configuration>
