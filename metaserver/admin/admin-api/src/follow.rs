@@ -19,6 +19,12 @@ pub struct Followed {
     pub has_diverged: bool,
     /// Whether the cluster needs the delegation tokens of HDFS before any further edit.
     pub lacks_tokens: bool,
+    /// The `namespaceID` of the imported HDFS.
+    #[serde(default)]
+    pub namespace_id: u32,
+    /// Its `clusterID`.
+    #[serde(default)]
+    pub hdfs_cluster_id: String,
 }
 
 /// See [`Secret::seal`].

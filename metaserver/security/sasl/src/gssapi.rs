@@ -57,6 +57,17 @@ pub fn choose(
     Ok((context.wrap(&encode(&[protection]), false)?, layer(context, protection, buffer)))
 }
 
+/// Returns the response of a client that takes the strongest of `allowed` in the offer.
+pub fn choose_among(
+    mut context: Context,
+    allowed: &[Protection],
+    offer: &[u8],
+) -> Result<(Vec<u8>, Option<Layer>), SaslError> {
+    let (bits, buffer, _) = decode(&context.unwrap(offer, false)?)?;
+    let protection = Protection::agree(allowed, |protection| bits & protection.bit() != 0)?;
+    Ok((context.wrap(&encode(&[protection]), false)?, layer(context, protection, buffer)))
+}
+
 fn encode(protections: &[Protection]) -> [u8; 4] {
     let [.., high, middle, low] = MAX_WRAPPED.to_be_bytes();
     [protections.iter().fold(0, |bits, protection| bits | protection.bit()), high, middle, low]

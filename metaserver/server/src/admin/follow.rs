@@ -17,13 +17,18 @@ use super::{AdminError, AdminState, hdfs_tokens, parse};
 pub const MAX_EDITS: usize = 16 << 20;
 
 /// `POST /v1/move-in/edits`. A request without edits and without a known transaction only asks.
+/// Its namespace id may then be 0, which no HDFS has.
 pub async fn post(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<(Extension<Routine>, Json<Followed>), AdminError> {
     let mut edits: Edits = parse(&body)?;
-    let mut followed = position(&admin, edits.namespace_id).await?;
-    if followed.is_following && (!edits.edits.is_empty() || edits.known_txid > 0) {
+    let only_asks = edits.edits.is_empty() && edits.known_txid == 0;
+    let mut followed = match edits.namespace_id {
+        0 if only_asks => any_position(&admin).await?,
+        namespace_id => position(&admin, namespace_id).await?,
+    };
+    if followed.is_following && !only_asks {
         if followed.lacks_tokens {
             let message = Obstacle::MissingTokens.to_string();
             return Err(AdminError::new(ErrorCode::Unavailable, message));
@@ -48,8 +53,21 @@ pub(super) async fn position(
     admin: &AdminState,
     namespace_id: u32,
 ) -> Result<Followed, AdminError> {
+    let followed = any_position(admin).await?;
+    if followed.namespace_id != namespace_id {
+        let message = format!(
+            "this directory is of another HDFS: its namespaceID is {namespace_id}, and that of the \
+             imported image is {}",
+            followed.namespace_id
+        );
+        return Err(AdminError::new(ErrorCode::Conflict, message));
+    }
+    Ok(followed)
+}
+
+async fn any_position(admin: &AdminState) -> Result<Followed, AdminError> {
     let found = read(admin, |view| {
-        let own = view.block_pool()?.map(|pool| pool.namespace_id);
+        let own = view.block_pool()?;
         let lacks_tokens = hdfs_tokens::are_missing(&admin.server, view.rows())?;
         Ok(((view.move_in()?.zip(own), view.is_importing()), lacks_tokens))
     });
@@ -61,15 +79,10 @@ pub(super) async fn position(
             ErrorCode::Conflict,
             "this cluster has not imported an HDFS; run `metactl move-in import` first",
         ),
-        (Some((_, own)), _) if own != namespace_id => {
-            let message = format!(
-                "this directory is of another HDFS: its namespaceID is {namespace_id}, and that \
-                 of the imported image is {own}"
-            );
-            refuse(ErrorCode::Conflict, &message)
-        }
-        (Some((record, _)), _) => Ok(Followed {
+        (Some((record, pool)), _) => Ok(Followed {
             is_following: record.phase == Phase::Following,
+            namespace_id: pool.namespace_id,
+            hdfs_cluster_id: pool.cluster_id,
             txid: record.txid,
             stopped: record.stopped,
             has_diverged: record.has_diverged,

@@ -1,21 +1,25 @@
-//! Runs `metactl move-in follow`, which sends the edits of a NameNode's directory to the cluster.
+//! Runs `metactl move-in follow`, which sends the edits of HDFS to the cluster.
 //!
-//! It keeps no state and writes no file. Each answer says how far the cluster is.
+//! It keeps no state: each answer says how far the cluster is. This file reads a directory, and
+//! [`super::journal`] the JournalNodes.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::bail;
+use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use metafs_admin_api::{Client, ClientError, ErrorCode, Followed};
 use metafs_hdfs_storage::configuration::{Configuration, Environment};
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits::{Tail, last_txid};
 use metafs_hdfs_storage::seal::is_abandoned;
+use metafs_journal::Address;
 use metafs_move_in::edits::{Found, Source};
 use metafs_namespace::follow::{Capture, Edits};
 use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
 
+use super::hdfs_access::HdfsAccess;
+use super::journal::{self, Follower};
 use crate::cluster_client::ClusterClient;
 use crate::progress::Progress;
 
@@ -24,18 +28,19 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How often it looks for the end of the log while it is behind.
 const END_INTERVAL: Duration = Duration::from_secs(1);
 /// How often it reports without edits. A gap counts when the cluster has not moved for so long.
-const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+pub(super) const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// How often it prints how far it is.
-const PRINT_INTERVAL: Duration = Duration::from_secs(60);
+pub(super) const PRINT_INTERVAL: Duration = Duration::from_secs(60);
 /// How long a command that should end waits for a leader.
 pub(super) const LEADER_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Args, Debug)]
 pub struct Options {
-    /// A directory of dfs.namenode.edits.dir, which is dfs.namenode.name.dir by default. To fill a
-    /// gap: the directory of the nameservice at a JournalNode.
-    directory: PathBuf,
-    /// Exits when the cluster has all edits that the directory has now.
+    /// The JournalNodes, as 'qjournal://HOST:8485;HOST:8485;HOST:8485/ID' with all of them. Or a
+    /// directory: one of dfs.namenode.edits.dir, or that of the nameservice at a JournalNode. The
+    /// default is the JournalNodes of the configuration, or else the NameNode's first directory.
+    source: Option<PathBuf>,
+    /// Exits when the cluster has all edits that the source has now.
     #[arg(long)]
     once: bool,
     #[command(flatten)]
@@ -44,20 +49,99 @@ pub struct Options {
 
 #[derive(Args, Debug)]
 pub struct HdfsOptions {
-    /// Directory with the hdfs-site.xml of the NameNodes, which says whether snapshots capture open
-    /// files. Without it, Hadoop's default applies.
+    /// Directory with the hdfs-site.xml of the NameNodes, which names the JournalNodes and says
+    /// whether snapshots capture open files. Without it, Hadoop's defaults apply.
     #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
     conf: Option<PathBuf>,
+    /// The nameservice, if the configuration has several.
+    #[arg(long, value_name = "ID")]
+    nameservice: Option<String>,
+    #[command(flatten)]
+    access: HdfsAccess,
 }
 
 impl HdfsOptions {
-    pub(super) fn capture(&self) -> anyhow::Result<Capture> {
+    /// Reads the configuration as a NameNode sees it. One that names no NameNode stays as it is.
+    pub(super) fn read(self) -> anyhow::Result<Hdfs> {
         let Some(conf) = &self.conf else {
             eprintln!("without --conf, assuming Hadoop's defaults for dfs.namenode.snapshot.*");
-            return Ok(Capture::default());
+            return Ok(Hdfs { configuration: Configuration::from_pairs([]), access: self.access });
         };
-        capture_of(&Configuration::read(conf, &Environment::of_process())?)
+        let mut configuration = Configuration::read(conf, &Environment::of_process())?;
+        match configuration.nameservice(self.nameservice.as_deref()) {
+            Ok(nameservice) => {
+                let (id, all) = (configuration.get("dfs.ha.namenode.id")?, &nameservice.namenodes);
+                if let Some(own) = all.iter().find(|own| own.id == id).or(all.first()) {
+                    configuration = configuration.of(&nameservice, own);
+                }
+            }
+            Err(error) if self.nameservice.is_some() => return Err(error.into()),
+            Err(_) => {}
+        }
+        Ok(Hdfs { configuration, access: self.access })
     }
+}
+
+pub(super) struct Hdfs {
+    configuration: Configuration,
+    access: HdfsAccess,
+}
+
+impl Hdfs {
+    /// Like [`send_until`], and takes from the JournalNodes what the directory lacks.
+    pub(super) async fn send_until(
+        &self,
+        cluster: &ClusterClient,
+        directory: &Path,
+        until: u64,
+    ) -> anyhow::Result<u64> {
+        let capture = capture_of(&self.configuration)?;
+        let error = match send_until(cluster, directory, capture, until).await {
+            Err(error) if error.is::<MissingEdit>() => error,
+            sent => return sent,
+        };
+        self.fill(cluster, until).await.with_context(|| error.to_string())?.ok_or(error)
+    }
+
+    /// Sends the edits of the JournalNodes up to `until`. `None`: the configuration has none.
+    async fn fill(&self, cluster: &ClusterClient, until: u64) -> anyhow::Result<Option<u64>> {
+        let Some(address) = journal::configured(&self.configuration)? else { return Ok(None) };
+        let follower = Follower::open(cluster, address, &self.configuration, &self.access).await?;
+        follower.send_until(Some(until)).await.map(Some)
+    }
+
+    /// The JournalNodes that the command line means. `None`: it means a directory.
+    fn journal(&self, source: Option<&Path>) -> anyhow::Result<Option<Address>> {
+        let Some(source) = source else { return journal::configured(&self.configuration) };
+        let Some(uri) = source.to_str().filter(|uri| uri.starts_with(Address::SCHEME)) else {
+            return Ok(None);
+        };
+        let address: Address = uri.parse()?;
+        ensure!(
+            !journal::configured(&self.configuration)?.is_some_and(|all| address.is_part_of(&all)),
+            "name all JournalNodes of dfs.namenode.shared.edits.dir, also those that are down: \
+             only their majority shows which edits are committed"
+        );
+        Ok(Some(address))
+    }
+
+    fn own_directory(&self) -> anyhow::Result<PathBuf> {
+        let nameservice = self.configuration.nameservice(None)?;
+        let [only] = &nameservice.namenodes[..] else { bail!("it has no JournalNodes") };
+        let own = self.configuration.directories(&nameservice, only)?;
+        own.edits.into_iter().next().context("it has no local directory for edits")
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the cluster needs the edit {txid} next, which {} does not have. Follow the JournalNodes, or \
+     the directory of another NameNode",
+    directory.display()
+)]
+struct MissingEdit {
+    txid: u64,
+    directory: PathBuf,
 }
 
 pub(super) fn capture_of(configuration: &Configuration) -> anyhow::Result<Capture> {
@@ -73,7 +157,7 @@ pub(super) fn capture_of(configuration: &Configuration) -> anyhow::Result<Captur
 pub(super) struct Sender {
     cluster: ClusterClient,
     leader: Option<Client>,
-    timeout: Duration,
+    pub(super) timeout: Duration,
 }
 
 impl Sender {
@@ -86,10 +170,14 @@ impl Sender {
         check(edits, self.repeat(|leader| async move { leader.follow(edits).await }).await?)
     }
 
-    /// Sends edits that `source` has just read, after the keys in them.
-    async fn send_read(&mut self, source: &Source, edits: &Edits) -> anyhow::Result<Followed> {
-        if !source.keys().is_empty() {
-            self.send_tokens(edits.namespace_id, source.keys(), None).await?;
+    /// Sends edits after the keys in them.
+    pub(super) async fn send_read(
+        &mut self,
+        keys: &[HdfsKey],
+        edits: &Edits,
+    ) -> anyhow::Result<Followed> {
+        if !keys.is_empty() {
+            self.send_tokens(edits.namespace_id, keys, None).await?;
         }
         self.send(edits).await
     }
@@ -199,7 +287,7 @@ pub(super) async fn send_until(
                 Found::Gap(_) | Found::End => (source.empty(), true),
             };
             let before = answer.txid;
-            answer = sender.send_read(&source, &Edits { known_txid: until, ..edits }).await?;
+            answer = sender.send_read(source.keys(), &Edits { known_txid: until, ..edits }).await?;
             if is_last && answer.txid == before {
                 break;
             }
@@ -209,12 +297,7 @@ pub(super) async fn send_until(
     let Followed { is_following, txid, .. } = progress.during(work).await?;
     match (txid >= until, is_following) {
         (true, _) => Ok(txid),
-        (false, true) => bail!(
-            "the cluster needs the edit {} next, which {} does not have. Follow the directory of \
-             another NameNode, or of a JournalNode",
-            txid + 1,
-            directory.display()
-        ),
+        (false, true) => Err(MissingEdit { txid: txid + 1, directory: directory.into() }.into()),
         (false, false) => bail!(
             "the cluster has taken over after the edit {txid}, but {} has edits up to {until}",
             directory.display()
@@ -224,12 +307,35 @@ pub(super) async fn send_until(
 
 /// Runs `metactl move-in follow`.
 pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
-    let Options { directory, once, hdfs } = options;
-    let capture = hdfs.capture()?;
-    if once {
-        let last = send_all(cluster, &directory, capture).await?.unwrap_or(0);
-        return Ok(format!("the cluster has all edits of this directory, up to {last}\n"));
-    }
+    let Options { source, once, hdfs } = options;
+    let hdfs = hdfs.read()?;
+    let txid = if let Some(address) = hdfs.journal(source.as_deref())? {
+        let follower = Follower::open(cluster, address, &hdfs.configuration, &hdfs.access).await?;
+        if once {
+            let last = follower.send_until(None).await?;
+            return Ok(format!("the cluster has all edits of the JournalNodes, up to {last}\n"));
+        }
+        follower.run().await?
+    } else {
+        let advice = "pass a directory or a qjournal:// URI, because --conf does not lead to one";
+        let directory = source.map_or_else(|| hdfs.own_directory().context(advice), Ok)?;
+        if once {
+            let last = last_txid(&directory)?.unwrap_or(0);
+            hdfs.send_until(cluster, &directory, last).await?;
+            return Ok(format!("the cluster has all edits of this directory, up to {last}\n"));
+        }
+        follow_directory(cluster, directory, &hdfs).await?
+    };
+    Ok(format!("the cluster has taken over after the edit {txid}\n"))
+}
+
+/// Follows until the cluster takes over, and returns its last transaction.
+async fn follow_directory(
+    cluster: &ClusterClient,
+    directory: PathBuf,
+    hdfs: &Hdfs,
+) -> anyhow::Result<u64> {
+    let capture = capture_of(&hdfs.configuration)?;
     let (mut source, mut end) =
         (Source::open(&directory)?.capturing(capture), Tail::open(&directory)?);
     // A wrong address or key should end the command, and a later outage should not.
@@ -239,6 +345,7 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
     eprintln!("following {} after the edit {}", directory.display(), answer.txid);
     let mut known_txid = 0;
     let [mut looked, mut reported] = [END_INTERVAL, REPORT_INTERVAL].map(Timer::expired);
+    let mut filled = Timer::expired(REPORT_INTERVAL);
     let [mut stalled, mut printed] = [REPORT_INTERVAL, PRINT_INTERVAL].map(Timer::started);
     while answer.is_following {
         source.continue_after(answer.txid);
@@ -251,6 +358,17 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
             Found::Edits(edits) => {
                 known_txid = known_txid.max(edits.known_txid);
                 Edits { known_txid, ..edits }
+            }
+            Found::Gap(first_txid) if filled.is_due() => {
+                filled = match hdfs.fill(cluster, first_txid - 1).await {
+                    Ok(Some(_)) => Timer::expired(REPORT_INTERVAL),
+                    Ok(None) => Timer::started(REPORT_INTERVAL),
+                    Err(error) => {
+                        eprintln!("cannot fill the gap before the edit {first_txid}: {error:#}");
+                        Timer::started(REPORT_INTERVAL)
+                    }
+                };
+                source.empty()
             }
             Found::Gap(first_txid) if stalled.is_due() => {
                 eprintln!("waiting for the edits {} to {}", answer.txid + 1, first_txid - 1);
@@ -278,7 +396,7 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
             }
         };
         let before = answer.txid;
-        answer = sender.send_read(&source, &request).await?;
+        answer = sender.send_read(source.keys(), &request).await?;
         if answer.txid != before {
             stalled.restart();
             if printed.is_due() {
@@ -287,29 +405,29 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
             }
         }
     }
-    Ok(format!("the cluster has taken over after the edit {}\n", answer.txid))
+    Ok(answer.txid)
 }
 
-struct Timer {
+pub(super) struct Timer {
     interval: Duration,
     due: Instant,
 }
 
 impl Timer {
-    fn started(interval: Duration) -> Self {
+    pub(super) fn started(interval: Duration) -> Self {
         Self { interval, due: Instant::now() + interval }
     }
 
-    fn expired(interval: Duration) -> Self {
+    pub(super) fn expired(interval: Duration) -> Self {
         Self { interval, due: Instant::now() }
     }
 
-    fn restart(&mut self) {
+    pub(super) fn restart(&mut self) {
         *self = Self::started(self.interval);
     }
 
     /// Restarts it if it is due.
-    fn is_due(&mut self) -> bool {
+    pub(super) fn is_due(&mut self) -> bool {
         let is_due = Instant::now() >= self.due;
         if is_due {
             self.restart();

@@ -5,6 +5,8 @@ mod datanodes;
 mod follow;
 mod hdfs_access;
 mod import;
+mod journal;
+mod last_edits;
 mod namenodes;
 mod rehearse;
 mod seal;
@@ -38,8 +40,10 @@ pub enum Command {
     /// The import does this too. Run it after a following cluster was restored, because no backup
     /// and no export has tokens.
     Tokens(tokens::Options),
-    /// Sends the edits of a NameNode to the cluster, until that takes over. Run it on the host of
-    /// each NameNode. It changes nothing in HDFS.
+    /// Sends the edits of HDFS to the cluster, until that takes over. It changes nothing in HDFS.
+    ///
+    /// One process is enough for the JournalNodes. Without them, run one on each NameNode's host.
+    /// With Kerberos and without --keytab, it tries the NameNode's keytab before the ticket cache.
     Follow(follow::Options),
     /// Compares everything that the cluster has with a later image of HDFS, and names the paths
     /// that differ.

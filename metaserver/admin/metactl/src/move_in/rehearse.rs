@@ -16,7 +16,7 @@ use metafs_move_in::rehearsal::{Differences, Loader, Report, RowFile, compare};
 use metafs_namespace::Format;
 use metafs_namespace::View;
 
-use super::follow::{HdfsOptions, send_until};
+use super::follow::HdfsOptions;
 use crate::cluster_client::ClusterClient;
 use crate::progress::Progress;
 
@@ -53,8 +53,8 @@ pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<St
         cluster.wait_for_leader().await?.1.move_in().await?.phase == MovePhase::Following,
         "the cluster has taken over, so its namespace no longer equals an image of HDFS"
     );
-    let capture = options.hdfs.capture()?;
-    check_position(send_until(cluster, edits, capture, txid).await?, txid)?;
+    let hdfs = options.hdfs.read()?;
+    check_position(hdfs.send_until(cluster, edits, txid).await?, txid)?;
     let progress = Progress::new("starting the export");
     let work = async {
         let own = export(cluster, &scratch, &progress).await?;

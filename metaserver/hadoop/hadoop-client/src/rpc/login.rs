@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use metafs_gssapi::Context;
+use metafs_gssapi::{Context, Identity};
 use metafs_hadoop_proto::common::rpc_sasl_proto::{SaslAuth, SaslState};
 use metafs_hadoop_proto::common::{RpcSaslProto, TokenProto};
 use metafs_sasl::{Layer, Protection, digest, gssapi};
@@ -23,6 +23,9 @@ pub enum Login<'a> {
     /// This blocks the thread while it calls the KDC. It accepts any principal of `realm` that the
     /// server names as its own.
     Kerberos { keytab: &'a Path, principal: &'a str, realm: &'a str, protection: Protection },
+    /// Kerberos, without blocking. The server must offer one of `protection`. It names the `_HOST`
+    /// in its principal `service`, or without that the whole principal.
+    Ticket { identity: &'a Identity, service: Option<&'a str>, protection: &'a [Protection] },
 }
 
 impl Login<'_> {
@@ -53,12 +56,34 @@ impl Login<'_> {
                 let offer = channel.exchange(initiate(auth, ticket)).await?;
                 let (choice, layer) =
                     gssapi::choose(context, protection, offer.token()).map_err(io::Error::other)?;
-                match channel.exchange(sasl(SaslState::Response, Some(choice))).await?.state() {
-                    SaslState::Success => Ok(layer),
-                    state => Err(io::Error::other(format!("SASL ends with {state:?}"))),
-                }
+                confirm(channel, choice).await.map(|()| layer)
+            }
+            Self::Ticket { identity, service, protection } => {
+                let auth = negotiate(channel, "KERBEROS").await?;
+                let service = match service {
+                    Some(pattern) => pattern.replace("_HOST", auth.server_id()),
+                    None => format!("{}/{}", auth.protocol(), auth.server_id()),
+                };
+                let identity = identity.clone();
+                let login = tokio::task::spawn_blocking(move || identity.initiate(&service));
+                let (context, ticket) = login.await?.map_err(io::Error::other)?;
+                let offer = channel.exchange(initiate(auth, ticket)).await?;
+                let (choice, layer) = gssapi::choose_among(context, protection, offer.token())
+                    .map_err(io::Error::other)?;
+                confirm(channel, choice).await.map(|()| layer)
             }
         }
+    }
+}
+
+/// Sends the choice of a protection, which ends a login with Kerberos.
+async fn confirm(
+    channel: &mut Channel<impl AsyncRead + AsyncWrite + Unpin>,
+    choice: Vec<u8>,
+) -> io::Result<()> {
+    match channel.exchange(sasl(SaslState::Response, Some(choice))).await?.state() {
+        SaslState::Success => Ok(()),
+        state => Err(io::Error::other(format!("SASL ends with {state:?}"))),
     }
 }
 

@@ -3,6 +3,7 @@
 //! The log consists of *segments*: files with consecutive transactions. The last one is in
 //! progress. [`Tail`] reads their [`Record`]s, and [`Fields`] the values in a record.
 
+mod downloaded;
 mod fields;
 mod segment;
 mod tail;
@@ -12,6 +13,7 @@ mod tests;
 use std::io;
 use std::path::PathBuf;
 
+pub use self::downloaded::Downloaded;
 pub use self::fields::{FieldError, Fields};
 pub use self::tail::{Next, Tail, last_txid};
 use crate::directory::DirectoryError;

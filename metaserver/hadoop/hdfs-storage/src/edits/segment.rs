@@ -74,13 +74,16 @@ pub(super) struct Reader {
 impl Reader {
     /// `None`: the NameNode has just renamed or removed the file.
     pub fn open(segment: Segment) -> Result<Option<Self>, EditsError> {
-        let input = match File::open(&segment.path) {
-            Ok(file) => BufReader::with_capacity(64 << 10, file),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(cause) => return Err(EditsError::Io { path: segment.path, cause }),
-        };
-        let next_txid = segment.first;
-        Ok(Some(Self { segment, next_txid, input, layout: None, offset: 0, must_seek: false }))
+        match File::open(&segment.path) {
+            Ok(file) => Ok(Some(Self::new(segment, file))),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(cause) => Err(EditsError::Io { path: segment.path, cause }),
+        }
+    }
+
+    pub fn new(segment: Segment, file: File) -> Self {
+        let (next_txid, input) = (segment.first, BufReader::with_capacity(64 << 10, file));
+        Self { segment, next_txid, input, layout: None, offset: 0, must_seek: true }
     }
 
     /// Whether it reads this file. A NameNode that starts replaces an empty segment.

@@ -6,7 +6,7 @@ mod tokens;
 use std::path::{Path, PathBuf};
 
 use metafs_hdfs_storage::directory::NameDirectory;
-use metafs_hdfs_storage::edits::{EditsError, Next, Tail};
+use metafs_hdfs_storage::edits::{EditsError, Next, Record, Tail};
 use metafs_namespace::follow::{Capture, Edits};
 use metafs_namespace::hdfs_tokens::HdfsKey;
 
@@ -25,6 +25,34 @@ pub enum Found {
     End,
     /// Only later edits than the next one, from this on.
     Gap(u64),
+}
+
+/// Collects consecutive records for one request.
+pub struct Batch {
+    pub edits: Edits,
+    /// The new keys of delegation tokens. The cluster must get them before the edits.
+    pub keys: Vec<HdfsKey>,
+    applied: u64,
+    bytes: usize,
+}
+
+impl Batch {
+    /// Starts one for a cluster whose last transaction is `applied`.
+    pub fn new(empty: Edits, applied: u64) -> Self {
+        Self { edits: empty, keys: Vec::new(), applied, bytes: 0 }
+    }
+
+    pub fn push(&mut self, record: &Record) {
+        self.edits.first_txid = record.txid - self.edits.edits.len() as u64;
+        self.edits.known_txid = record.txid;
+        self.edits.edits.push(decode(record));
+        self.keys.extend(tokens::key_of(record).filter(|_| record.txid > self.applied));
+        self.bytes += record.body.len();
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.edits.edits.len() >= MAX_EDITS || self.bytes >= MAX_BYTES
+    }
 }
 
 pub struct Source {
@@ -95,26 +123,20 @@ impl Source {
     /// # Errors
     /// If the next edit cannot be read.
     pub fn read(&mut self, until: u64) -> Result<Found, EditsError> {
-        let (mut batch, mut bytes) = (self.empty(), 0);
+        let mut batch = Batch::new(self.empty(), self.applied);
         self.keys.clear();
-        while self.tail.position() <= until && batch.edits.len() < MAX_EDITS && bytes < MAX_BYTES {
+        while self.tail.position() <= until && !batch.is_full() {
             match self.tail.read() {
-                Ok(Next::Record(record)) => {
-                    batch.first_txid = record.txid - batch.edits.len() as u64;
-                    batch.known_txid = record.txid;
-                    batch.edits.push(decode(&record));
-                    self.keys
-                        .extend(tokens::key_of(&record).filter(|_| record.txid > self.applied));
-                    bytes += record.body.len();
-                }
+                Ok(Next::Record(record)) => batch.push(&record),
                 // The next call finds the same, after the edits before it are applied.
-                _ if !batch.edits.is_empty() => break,
+                _ if !batch.edits.edits.is_empty() => break,
                 Ok(Next::Gap(first)) if first - 1 <= self.applied => self.tail.seek(first),
                 Ok(Next::Gap(first)) => return Ok(Found::Gap(first)),
                 Ok(Next::End) => break,
                 Err(error) => return Err(error),
             }
         }
-        Ok(if batch.edits.is_empty() { Found::End } else { Found::Edits(batch) })
+        self.keys = batch.keys;
+        Ok(if batch.edits.edits.is_empty() { Found::End } else { Found::Edits(batch.edits) })
     }
 }
