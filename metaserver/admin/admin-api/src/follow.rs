@@ -1,8 +1,11 @@
 //! The answer to the edits of a NameNode, and the request with its delegation tokens.
 
+use std::collections::BTreeMap;
+
 use metafs_cluster_key::{ClusterKey, Purpose, Secret};
 use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
 use metafs_namespace::keys;
+use metafs_namespace::move_in::Seal;
 use serde::{Deserialize, Serialize};
 
 /// The answer of `POST /v1/move-in/edits`: how far the cluster has followed.
@@ -25,6 +28,9 @@ pub struct Followed {
     /// Its `clusterID`.
     #[serde(default)]
     pub hdfs_cluster_id: String,
+    /// The recorded seal of each NameNode.
+    #[serde(default)]
+    pub seals: BTreeMap<String, Option<Seal>>,
 }
 
 /// See [`Secret::seal`].

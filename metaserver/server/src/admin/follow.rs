@@ -83,6 +83,7 @@ async fn any_position(admin: &AdminState) -> Result<Followed, AdminError> {
             is_following: record.phase == Phase::Following,
             namespace_id: pool.namespace_id,
             hdfs_cluster_id: pool.cluster_id,
+            seals: record.name_nodes,
             txid: record.txid,
             stopped: record.stopped,
             has_diverged: record.has_diverged,

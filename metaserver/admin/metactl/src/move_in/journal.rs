@@ -40,7 +40,7 @@ pub(super) struct Follower {
     /// A request without edits.
     empty: Edits,
     /// The cluster's last answer.
-    position: Followed,
+    pub(super) position: Followed,
     /// The last transaction that this process has sent.
     sent: Option<u64>,
 }

@@ -3,14 +3,17 @@
 //! With shared edits, a NameNode goes on without a local directory that has failed, unless that
 //! directory is required. So its own directories can end too early.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context as _, ensure};
 use metafs_hdfs_storage::configuration::{Configuration, NameNode, Nameservice};
+use metafs_namespace::move_in::Seal;
 
 use super::hdfs_access::HdfsAccess;
 use super::journal::{self, Follower};
 use crate::cluster_client::ClusterClient;
 
-/// Sends all edits that the JournalNodes have acknowledged, and returns the cluster's last one.
+/// Sends all edits that the JournalNodes have acknowledged, and returns the txid for the seal.
 /// `None`: the local directories are certain to contain all edits of this NameNode.
 ///
 /// The caller holds the locks of the directories, so that the NameNode cannot write meanwhile.
@@ -33,7 +36,10 @@ pub(super) async fn prove(
         return Ok(None);
     };
     let send = async {
-        Follower::open(cluster, address, &configuration, access).await?.send_until(None).await
+        let follower = Follower::open(cluster, address, &configuration, access).await?;
+        let before = follower.position.clone();
+        let last = if before.is_following { follower.send_until(None).await? } else { before.txid };
+        anyhow::Ok(txid_of_seal(&before.seals, namenode.name(), last))
     };
     match send.await {
         Err(error) if is_required => {
@@ -43,5 +49,34 @@ pub(super) async fn prove(
         sent => sent.map(Some).context(
             "the NameNode was not sealed, because the cluster may lack edits of the JournalNodes",
         ),
+    }
+}
+
+/// A repeated seal keeps its txid, because another one would make the cluster forget the other
+/// seals. But in the end, some seal must reach the `last` edit.
+fn txid_of_seal(seals: &BTreeMap<String, Option<Seal>>, name: &str, last: u64) -> u64 {
+    let may_reach = |seal: &Option<Seal>| match seal {
+        Some(Seal::Directories { txid }) => *txid >= last,
+        Some(Seal::Gone) => false,
+        None => true,
+    };
+    match seals.get(name) {
+        Some(Some(Seal::Directories { txid })) if seals.values().any(may_reach) => *txid,
+        _ => last,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repeated_seal_keeps_its_txid_unless_no_other_can_reach_the_last_edit() {
+        let at = |txid| Some(Seal::Directories { txid });
+        let txid =
+            |own, other| txid_of_seal(&[("a".into(), own), ("b".into(), other)].into(), "a", 9);
+        assert_eq!([txid(None, None), txid(None, at(5))], [9, 9]);
+        assert_eq!([txid(at(5), None), txid(at(5), at(9))], [5, 5]);
+        assert_eq!([txid(at(5), at(7)), txid(at(5), Some(Seal::Gone))], [9, 9]);
     }
 }
