@@ -14,7 +14,7 @@ use super::journal::{self, Follower};
 use crate::cluster_client::ClusterClient;
 
 /// Sends all edits that the JournalNodes have acknowledged, and returns the txid for the seal.
-/// `None`: the local directories are certain to contain all edits of this NameNode.
+/// `None`: the NameNode is gone, or its local directories are certain to contain all its edits.
 ///
 /// The caller holds the locks of the directories, so that the NameNode cannot write meanwhile.
 pub(super) async fn prove(
@@ -23,13 +23,14 @@ pub(super) async fn prove(
     nameservice: &Nameservice,
     namenode: &NameNode,
     access: &HdfsAccess,
+    is_gone: bool,
 ) -> anyhow::Result<Option<u64>> {
     let own = configuration.directories(nameservice, namenode)?;
     let is_required = own.edits.iter().any(|local| own.required_edits.contains(local));
     let configuration = configuration.of(nameservice, namenode);
     let Some(address) = journal::configured(&configuration)? else {
         ensure!(
-            own.shared_edits.is_empty() || is_required,
+            own.shared_edits.is_empty() || is_required || is_gone,
             "the local directories of this NameNode may lack its last edits. Add one of them to \
              dfs.namenode.edits.dir.required, and run the NameNode with that setting first"
         );
@@ -46,7 +47,7 @@ pub(super) async fn prove(
             eprintln!("Relying on dfs.namenode.edits.dir.required: {error:#}");
             Ok(None)
         }
-        sent => sent.map(Some).context(
+        sent => sent.map(|txid| (!is_gone).then_some(txid)).context(
             "the NameNode was not sealed, because the cluster may lack edits of the JournalNodes",
         ),
     }

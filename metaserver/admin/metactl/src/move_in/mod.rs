@@ -63,6 +63,8 @@ pub enum Command {
         /// for a host that may return, or for the NameNode that was active last.
         #[arg(long, requires = "namenode")]
         gone: bool,
+        #[command(flatten)]
+        access: hdfs_access::HdfsAccess,
     },
     /// Lets a sealed NameNode of this host start again. It is refused after the takeover.
     Unseal {
@@ -114,8 +116,8 @@ pub async fn run(
             output.confirm(datanodes::run(&connection.connect()?, options).await?)
         }
         Command::Status => status::run(&connection.connect()?, output).await,
-        Command::Seal { namenode, gone } => {
-            seal::seal(&connection.connect()?, namenode, gone, output).await
+        Command::Seal { namenode, gone, access } => {
+            seal::seal(&connection.connect()?, namenode, gone, &access, output).await
         }
         Command::Unseal { namenode, without_cluster } => {
             seal::unseal(connection.connect(), namenode, without_cluster, output).await

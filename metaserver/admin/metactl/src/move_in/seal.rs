@@ -15,7 +15,8 @@ use metafs_hdfs_storage::seal::Locked;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
-use super::{follow, status};
+use super::hdfs_access::HdfsAccess;
+use super::{follow, last_edits, status};
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 
@@ -82,19 +83,6 @@ impl Chosen {
             Ok((directory, locked))
         };
         distinct.into_values().map(lock).collect()
-    }
-
-    /// With shared edits, a NameNode goes on without a local directory that has failed, unless that
-    /// is required. Its seal would then hide the last edits.
-    fn check_edits_are_complete(&self) -> anyhow::Result<()> {
-        let own = self.configuration.directories(&self.nameservice, &self.namenode)?;
-        ensure!(
-            own.shared_edits.is_empty()
-                || own.edits.iter().any(|local| own.required_edits.contains(local)),
-            "the local directories of this NameNode may lack its last edits. Add one of them to \
-             dfs.namenode.edits.dir.required, and run the NameNode with that setting first"
-        );
-        Ok(())
     }
 
     /// The configuration of clients lists the servers too. The takeover would ask for their seals.
@@ -172,6 +160,7 @@ pub async fn seal(
     cluster: &ClusterClient,
     options: Options,
     is_gone: bool,
+    access: &HdfsAccess,
     output: Output,
 ) -> anyhow::Result<String> {
     let chosen = Chosen::read(options)?;
@@ -183,10 +172,11 @@ pub async fn seal(
     if is_gone {
         chosen.check_is_silent().await?;
     } else {
-        chosen.check_edits_are_complete()?;
         directories = chosen.lock(Some(&before))?;
     }
-    let mut txid = None;
+    let Chosen { configuration, nameservice, namenode } = &chosen;
+    let mut txid =
+        last_edits::prove(cluster, configuration, nameservice, namenode, access, is_gone).await?;
     for (directory, _) in &directories {
         txid = txid.max(Some(last_txid(directory)?));
     }
