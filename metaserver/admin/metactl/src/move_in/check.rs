@@ -8,6 +8,8 @@ use anyhow::Context as _;
 use metafs_hdfs_storage::configuration::{Configuration, Environment};
 use metafs_move_in::check::{self, DataNodes, File, Hdfs, KeyResult, Report, Survey, Target};
 
+use super::hdfs_access::HdfsAccess;
+use super::running::NameNode;
 use crate::output::Output;
 use crate::progress::Progress;
 use crate::render::{self, counted};
@@ -17,11 +19,15 @@ const MAX_TEXT: u64 = 64 << 20;
 
 #[derive(clap::Args, Debug)]
 pub struct Args {
-    /// A directory of dfs.namenode.name.dir, whose newest image is read, or one fsimage file.
-    image: PathBuf,
-    /// The directory with the NameNodes' core-site.xml and hdfs-site.xml.
+    /// The web address of a running NameNode: http://HOST:9870 or https://HOST:9871. For a check
+    /// that contacts no host, a directory of dfs.namenode.name.dir, or one fsimage file.
+    source: PathBuf,
+    #[command(flatten)]
+    access: HdfsAccess,
+    /// The directory with the NameNodes' core-site.xml and hdfs-site.xml, or a saved answer of a
+    /// NameNode's /conf. A check of files needs it, and a check of a running NameNode ignores it.
     #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
-    conf: PathBuf,
+    conf: Option<PathBuf>,
     /// The nameservice that moves, if the configuration has several.
     #[arg(long, value_name = "ID")]
     nameservice: Option<String>,
@@ -54,8 +60,24 @@ pub struct NotPossible {
 }
 
 pub async fn run(args: Args, output: Output) -> anyhow::Result<String> {
+    let progress = Progress::new("asking the NameNode");
+    let namenode = match args.source.to_str().filter(|text| text.contains("://")) {
+        Some(address) => {
+            Some(progress.during(NameNode::ask(args.access.client()?, address)).await?)
+        }
+        None => None,
+    };
     // The small files come first, so that a mistake in them shows before the image is read.
-    let configuration = Configuration::read(&args.conf, &Environment::of_process())?;
+    let configuration = match (&namenode, &args.conf) {
+        (Some(namenode), _) => {
+            progress.during(namenode.configuration(args.nameservice.as_deref())).await?
+        }
+        (None, Some(conf)) => Configuration::read(conf, &Environment::of_process())?,
+        (None, None) => anyhow::bail!(
+            "a check of files needs --conf or HADOOP_CONF_DIR. To check a running NameNode, pass \
+             http://HOST:PORT or https://HOST:PORT"
+        ),
+    };
     let nameservice = configuration.nameservice(args.nameservice.as_deref())?;
     let datanodes = args.datanodes.as_deref().map(read_datanodes).transpose()?;
     let target = match args.kubernetes {
@@ -66,17 +88,21 @@ pub async fn run(args: Args, output: Output) -> anyhow::Result<String> {
         survey,
         configuration: &configuration,
         nameservice: &nameservice,
-        datanodes: datanodes.as_ref(),
+        datanodes: datanodes.as_ref().or(namenode.as_ref().map(|it| &it.datanodes)),
         superuser: args.superuser.as_deref(),
     };
     let empty = Survey::default();
     check::check(&hdfs(&empty), &target)?;
 
-    let progress = Progress::new("opening the image");
-    let (path, shown) = (args.image.clone(), progress.clone());
-    let reading =
-        tokio::task::spawn_blocking(move || Survey::at(&path, &mut |text| shown.set(text)));
-    let survey = progress.during(reading).await??;
+    progress.set("opening the image".into());
+    let (path, shown) = (args.source.clone(), progress.clone());
+    let survey = match &namenode {
+        Some(namenode) => progress.during(namenode.survey(shown)).await?,
+        None => {
+            let read = move || Survey::at(&path, &mut |text| shown.set(text));
+            progress.during(tokio::task::spawn_blocking(read)).await??
+        }
+    };
     let report = check::check(&hdfs(&survey), &target)?;
 
     let written = match &args.write {

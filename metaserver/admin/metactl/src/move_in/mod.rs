@@ -9,6 +9,7 @@ mod journal;
 mod last_edits;
 mod namenodes;
 mod rehearse;
+mod running;
 mod seal;
 mod status;
 mod take_over;
@@ -27,7 +28,7 @@ pub enum Command {
     /// Says whether an HDFS can move, and writes the settings of the new cluster.
     ///
     /// It needs no cluster, and changes nothing in HDFS. The exit status is 0 if the move is
-    /// possible, 3 if there are obstacles, and 1 if the files cannot be read.
+    /// possible, 3 if there are obstacles, and 1 if the NameNode or the files cannot be read.
     Check(check::Args),
     /// Loads an image of a NameNode into a new cluster, which then follows that HDFS.
     ///

@@ -5,6 +5,8 @@
 
 mod body;
 mod error;
+#[cfg(test)]
+mod tests;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -14,7 +16,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use parking_lot::Mutex;
-use reqwest::header::{AUTHORIZATION, COOKIE};
+use reqwest::header::{ACCEPT, AUTHORIZATION, COOKIE};
 use reqwest::{Certificate, RequestBuilder, Response, StatusCode};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -83,9 +85,15 @@ impl Client {
 
     /// Starts to read an answer of at most `limit` bytes. Each status but 200 is an error.
     pub async fn get(&self, url: &str, limit: u64) -> Result<Body, Error> {
+        self.get_as(url, "*/*", limit).await
+    }
+
+    /// Like [`Self::get`], but asks for a media type.
+    pub async fn get_as(&self, url: &str, media_type: &str, limit: u64) -> Result<Body, Error> {
         let url = parse(url)?;
+        let get = || self.http.get(url.clone()).header(ACCEPT, media_type);
         let daemon = url.origin().ascii_serialization();
-        let mut request = self.http.get(url.clone());
+        let mut request = get();
         let session = self.sessions.lock().get(&daemon).cloned();
         if let Some(cookie) = session {
             request = request.header(COOKIE, cookie);
@@ -94,7 +102,7 @@ impl Client {
         if response.status() == StatusCode::UNAUTHORIZED {
             let kerberos = values(&response, "www-authenticate")
                 .any(|scheme| scheme.to_ascii_lowercase().starts_with("negotiate"));
-            let again = self.http.get(url.clone());
+            let again = get();
             if kerberos {
                 let ticket = format!("Negotiate {}", STANDARD.encode(self.ticket(&url).await?));
                 response = self.send(&url, again.header(AUTHORIZATION, ticket)).await?;

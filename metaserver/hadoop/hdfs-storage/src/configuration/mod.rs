@@ -190,7 +190,15 @@ impl Configuration {
 
     fn expand(&self, key: &str) -> Result<Option<variables::Expanded>, Error> {
         let expand = |text| variables::expand(text, &self.environment, |name| self.written(name));
-        self.written(key).map(expand).transpose().map_err(|problem| Error::key(key, problem))
+        let expanded = self
+            .written(key)
+            .map(expand)
+            .transpose()
+            .map_err(|problem| Error::key(key, problem))?;
+        if let Some(expanded) = &expanded {
+            self.require_visible(key, &expanded.text)?;
+        }
+        Ok(expanded)
     }
 
     fn written(&self, key: &str) -> Option<&str> {

@@ -17,6 +17,8 @@ pub struct Environment {
     variables: BTreeMap<String, String>,
     /// Java's system properties.
     properties: BTreeMap<String, String>,
+    /// Whether the NameNode itself has reported the properties.
+    are_reported: bool,
 }
 
 impl Environment {
@@ -43,7 +45,12 @@ impl Environment {
             .filter_map(|option| option.strip_prefix("-D")?.split_once('='));
         let properties = of_user.chain(of_options);
         let properties = properties.map(|(name, value)| (name.into(), value.into())).collect();
-        Self { variables, properties }
+        Self { variables, properties, are_reported: false }
+    }
+
+    /// Replaces the system properties with those of the running NameNode.
+    pub fn with_reported(self, properties: BTreeMap<String, String>) -> Self {
+        Self { properties, are_reported: true, ..self }
     }
 
     pub(super) fn property(&self, name: &str) -> Option<&str> {
@@ -93,7 +100,9 @@ pub fn expand<'a>(
             Some(reference) => environment.variable(reference),
             None => environment.properties.get(name).map(String::as_str),
         };
-        from_environment.extend(outside.map(|_| without_default(name).to_owned()));
+        if name.starts_with("env.") || !environment.are_reported {
+            from_environment.extend(outside.map(|_| without_default(name).to_owned()));
+        }
         let value = outside.or_else(|| written(name)).ok_or_else(|| unbound(name))?;
         if text.len() + value.len() > MAX_LENGTH {
             return Err(format!("has more than {} MiB with its variables", MAX_LENGTH >> 20));

@@ -127,12 +127,21 @@ impl Image {
         Self::read(path).map_err(|problem| ImageError { path: path.to_owned(), problem })
     }
 
+    /// Like [`Self::open`], for a file without a name. `source` stands for its path in errors.
+    pub fn from_file(file: std::fs::File, source: &Path) -> Result<Self, ImageError> {
+        Self::read_file(file, source)
+            .map_err(|problem| ImageError { path: source.to_owned(), problem })
+    }
+
     fn read(path: &Path) -> Result<Self, Problem> {
         // Opening a pipe would block.
         if !path.metadata()?.is_file() {
             return Err(Problem::NotAnImage);
         }
-        let file = std::fs::File::open(path)?;
+        Self::read_file(std::fs::File::open(path)?, path)
+    }
+
+    fn read_file(file: std::fs::File, path: &Path) -> Result<Self, Problem> {
         let summary = read_summary(&file)?;
         let codec = Codec::named(&summary.codec)?;
         let names = summary.sections.iter().map(|place| &place.name);

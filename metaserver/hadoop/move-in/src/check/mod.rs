@@ -3,6 +3,7 @@
 //! - [`obstacle`] says what metafs cannot take over, and `survey` looks for it in an image, with
 //!   `inodes` and `path_lengths`. `later_edits` looks in the edits after the image.
 //! - `namenodes` decides whether the configuration is that of the NameNodes.
+//! - `running` adds what a running NameNode knows beyond its image.
 //! - `plan` translates Hadoop's configuration, and `keys` accounts for the keys that are left.
 //! - `datanodes` checks the versions of the DataNodes, and `sizes` sizes the servers.
 //! - `tokens` finds the delegation tokens that do not carry over.
@@ -16,6 +17,7 @@ mod namenodes;
 pub mod obstacle;
 mod path_lengths;
 mod plan;
+mod running;
 mod sizes;
 mod survey;
 #[cfg(test)]
@@ -33,6 +35,7 @@ pub use datanodes::DataNodes;
 pub use finding::{Finding, Findings};
 pub use keys::{Key, KeyResult};
 pub use plan::{File, Target};
+pub use running::Running;
 pub use sizes::Sizes;
 pub use survey::{Counts, Survey, SurveyError};
 

@@ -15,7 +15,7 @@ use super::finding::{Finding, Findings, MAX_EXAMPLES};
 use super::inodes::{self, Remark};
 use super::obstacle::{self, Obstacle};
 use super::path_lengths::{name_length, near_the_limit};
-use super::{later_edits, tokens};
+use super::{Running, later_edits, tokens};
 use crate::convert::{self, ConvertError};
 
 /// Inodes between two reports of the progress.
@@ -83,11 +83,12 @@ impl Survey {
             })?;
         }
         let image = Image::open(&file.path)?;
-        let mut survey = Self::of(&image, directory.as_ref(), progress)?;
+        let mut survey = Self::of(&image, progress)?;
+        check_directory(directory.as_ref(), &mut survey.findings)?;
         survey.directory = directory.as_ref().map(|it| it.root().to_owned());
         if survey.findings.obstacles.is_empty() {
             let origin = directory.as_ref().map(|directory| (directory, &file));
-            survey.findings.obstacles.extend(refusal_of_import(&image, origin, progress)?);
+            survey.findings.obstacles.extend(obstacle_of_import(&image, origin, progress)?);
         }
         if directory.is_some() {
             later_edits::check(path, survey.counts.txid, &mut survey.findings, progress)?;
@@ -95,11 +96,24 @@ impl Survey {
         Ok(survey)
     }
 
-    fn of(
+    /// Reads the image that a running NameNode has sent.
+    ///
+    /// # Errors
+    /// The image is damaged.
+    pub fn of_running(
         image: &Image,
-        directory: Option<&NameDirectory>,
+        running: &Running,
         progress: &mut dyn FnMut(String),
     ) -> Result<Self, SurveyError> {
+        let mut survey = Self::of(image, progress)?;
+        running.check(survey.counts.txid, &mut survey.findings);
+        if survey.findings.obstacles.is_empty() {
+            survey.findings.obstacles.extend(obstacle_of_import(image, None, progress)?);
+        }
+        Ok(survey)
+    }
+
+    fn of(image: &Image, progress: &mut dyn FnMut(String)) -> Result<Self, SurveyError> {
         let (mut survey, mut found, mut directories) =
             (Self::default(), Found::default(), Vec::new());
         for (number, inode) in image.inodes()?.enumerate() {
@@ -123,7 +137,6 @@ impl Survey {
         found.report(image, &parents, &mut survey.findings)?;
         check_image(image, &mut survey.findings)?;
         survey.counts.tokens = tokens::check_names(image, &mut survey.findings)?;
-        check_directory(directory, &mut survey.findings)?;
         Ok(survey)
     }
 
@@ -152,7 +165,7 @@ impl Survey {
 }
 
 /// Runs the conversion of the import, which also finds records that contradict each other.
-fn refusal_of_import(
+fn obstacle_of_import(
     image: &Image,
     origin: Option<(&NameDirectory, &ImageFile)>,
     progress: &mut dyn FnMut(String),
