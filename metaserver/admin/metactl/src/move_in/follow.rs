@@ -18,6 +18,7 @@ use metafs_move_in::edits::{Found, Source};
 use metafs_namespace::follow::{Capture, Edits};
 use metafs_namespace::hdfs_tokens::{HdfsKey, TokenPage};
 
+use super::datanodes;
 use super::hdfs_access::HdfsAccess;
 use super::journal::{self, Follower};
 use crate::cluster_client::ClusterClient;
@@ -307,6 +308,16 @@ pub(super) async fn send_until(
 
 /// Runs `metactl move-in follow`.
 pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
+    let HdfsOptions { conf, nameservice, access } = &options.hdfs;
+    let namenodes = datanodes::configured(conf.as_deref(), nameservice.as_deref(), access);
+    let is_lasting = !options.once;
+    tokio::select! {
+        ended = send_edits(cluster, options) => ended,
+        never = datanodes::watch(cluster.clone(), namenodes), if is_lasting => match never {},
+    }
+}
+
+async fn send_edits(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
     let Options { source, once, hdfs } = options;
     let hdfs = hdfs.read()?;
     let txid = if let Some(address) = hdfs.journal(source.as_deref())? {

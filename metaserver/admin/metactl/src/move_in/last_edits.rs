@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
-use metafs_hdfs_storage::configuration::{Configuration, NameNode, Nameservice};
+use metafs_hdfs_storage::configuration::{Configuration, Directories, NameNode, Nameservice};
 use metafs_namespace::move_in::Seal;
 
 use super::hdfs_access::HdfsAccess;
@@ -22,10 +22,10 @@ pub(super) async fn prove(
     configuration: &Configuration,
     nameservice: &Nameservice,
     namenode: &NameNode,
+    own: &Directories,
     access: &HdfsAccess,
     is_gone: bool,
 ) -> anyhow::Result<Option<u64>> {
-    let own = configuration.directories(nameservice, namenode)?;
     let is_required = own.edits.iter().any(|local| own.required_edits.contains(local));
     let configuration = configuration.of(nameservice, namenode);
     let Some(address) = journal::configured(&configuration)? else {

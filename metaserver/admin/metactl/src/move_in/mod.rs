@@ -2,6 +2,7 @@
 
 mod check;
 mod datanodes;
+mod directories;
 mod follow;
 mod hdfs_access;
 mod import;

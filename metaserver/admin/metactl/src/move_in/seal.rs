@@ -1,6 +1,5 @@
 //! Runs `metactl move-in seal` and `unseal`.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -8,7 +7,9 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, ensure};
 use clap::Args;
 use metafs_admin_api::{Client, MoveInStatus, MovePhase, SealRequest, Status, UnsealRequest};
-use metafs_hdfs_storage::configuration::{Configuration, Environment, NameNode, Nameservice};
+use metafs_hdfs_storage::configuration::{
+    Configuration, Directories, Environment, NameNode, Nameservice,
+};
 use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_hdfs_storage::edits;
 use metafs_hdfs_storage::seal::Locked;
@@ -16,7 +17,8 @@ use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
 use super::hdfs_access::HdfsAccess;
-use super::{follow, last_edits, status};
+use super::namenodes::NameNodes;
+use super::{datanodes, directories, follow, last_edits, status};
 use crate::cluster_client::ClusterClient;
 use crate::output::Output;
 
@@ -35,16 +37,21 @@ pub struct Options {
     /// Id of the NameNode in dfs.ha.namenodes. Not needed without HA, or with dfs.ha.namenode.id.
     #[arg(long, value_name = "ID")]
     namenode: Option<String>,
+    /// Leaves out a name or edits directory that is lost, and without which the NameNode has run
+    /// on. It can be repeated.
+    #[arg(long, value_name = "DIR")]
+    lost_dir: Vec<PathBuf>,
 }
 
 struct Chosen {
     configuration: Configuration,
     nameservice: Nameservice,
     namenode: NameNode,
+    directories: Directories,
 }
 
 impl Chosen {
-    fn read(Options { conf, nameservice, namenode }: Options) -> anyhow::Result<Self> {
+    fn read(Options { conf, nameservice, namenode, lost_dir }: Options) -> anyhow::Result<Self> {
         let configuration = Configuration::read(&conf, &Environment::of_process())?;
         let nameservice = configuration.nameservice(nameservice.as_deref())?;
         let found = match (
@@ -58,18 +65,14 @@ impl Chosen {
             let names = Vec::from_iter(nameservice.namenodes.iter().map(NameNode::name));
             anyhow!("pass --namenode with one of {}", names.join(", "))
         })?;
-        Ok(Self { configuration, nameservice, namenode })
+        let all = configuration.directories(&nameservice, &namenode)?;
+        let directories = directories::without(all, &lost_dir)?;
+        Ok(Self { configuration, nameservice, namenode, directories })
     }
 
     /// Locks all local directories of the NameNode. They must be of the HDFS that `cluster` has
     /// imported.
     fn lock(&self, cluster: Option<&MoveInStatus>) -> anyhow::Result<Vec<(NameDirectory, Locked)>> {
-        let configured = self.configuration.directories(&self.nameservice, &self.namenode)?;
-        let mut distinct = BTreeMap::new();
-        for path in configured.name.iter().chain(&configured.edits) {
-            let directory = NameDirectory::open(path)?;
-            distinct.insert(directory.root().to_owned(), directory);
-        }
         let lock = |directory: NameDirectory| {
             let (root, pool) = (directory.root().display(), &directory.version.pool_id);
             if let Some(MoveInStatus { block_pool, .. }) = cluster {
@@ -82,12 +85,12 @@ impl Chosen {
             locked.check_owner(self.namenode.name())?;
             Ok((directory, locked))
         };
-        distinct.into_values().map(lock).collect()
+        directories::open(&self.directories)?.into_iter().map(lock).collect()
     }
 
-    /// The configuration of clients lists the servers too. The takeover would ask for their seals.
-    async fn check_has_no_member(
-        &self,
+    /// A configuration that is shared with clients lists the servers too. They need no seals.
+    async fn leave_out_members(
+        &mut self,
         cluster: &ClusterClient,
         leader: &Client,
         status: &Status,
@@ -103,13 +106,30 @@ impl Chosen {
             let addresses = resolve(&progress.member.admin).await.into_iter();
             members.extend(addresses.map(|own| SocketAddr::new(own.ip(), access.rpc_port)));
         }
-        for namenode in &self.nameservice.namenodes {
-            ensure!(
-                !resolve(&namenode.rpc_address).await.iter().any(|own| members.contains(own)),
-                "this configuration has the metafs server {} among its NameNodes. Pass the one \
-                 that the NameNodes run with",
-                namenode.name()
-            );
+        for namenode in std::mem::take(&mut self.nameservice.namenodes) {
+            if resolve(&namenode.rpc_address).await.iter().any(|own| members.contains(own)) {
+                let name = namenode.name();
+                ensure!(namenode != self.namenode, "{name} is a metafs server, and no NameNode");
+            } else {
+                self.nameservice.namenodes.push(namenode);
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the DataNodes from a NameNode that still runs. The last seal is in the pause, and
+    /// asks none.
+    async fn refresh_datanodes(
+        &self,
+        leader: &Client,
+        status: &MoveInStatus,
+        access: &HdfsAccess,
+    ) -> anyhow::Result<()> {
+        let mut others = self.nameservice.clone();
+        others.namenodes.retain(|own| status.name_nodes.get(own.name()) == Some(&false));
+        if !others.namenodes.is_empty() {
+            let namenodes = NameNodes::new(&self.configuration, &others, access)?;
+            datanodes::refresh(leader, &namenodes, PROBE_TIMEOUT).await?;
         }
         Ok(())
     }
@@ -163,9 +183,10 @@ pub async fn seal(
     access: &HdfsAccess,
     output: Output,
 ) -> anyhow::Result<String> {
-    let chosen = Chosen::read(options)?;
-    let (name, (status, leader)) = (chosen.namenode.name(), cluster.wait_for_leader().await?);
-    chosen.check_has_no_member(cluster, &leader, &status).await?;
+    let mut chosen = Chosen::read(options)?;
+    let (status, leader) = cluster.wait_for_leader().await?;
+    chosen.leave_out_members(cluster, &leader, &status).await?;
+    let name = chosen.namenode.name();
     let before = leader.move_in().await?;
     ensure!(!before.importing, "the import is not complete, so the NameNode was not sealed");
     let mut directories = Vec::new();
@@ -174,9 +195,10 @@ pub async fn seal(
     } else {
         directories = chosen.lock(Some(&before))?;
     }
-    let Chosen { configuration, nameservice, namenode } = &chosen;
+    let Chosen { configuration, nameservice, namenode, directories: own } = &chosen;
     let mut txid =
-        last_edits::prove(cluster, configuration, nameservice, namenode, access, is_gone).await?;
+        last_edits::prove(cluster, configuration, nameservice, namenode, own, access, is_gone)
+            .await?;
     for (directory, _) in &directories {
         txid = txid.max(Some(last_txid(directory)?));
     }
@@ -190,7 +212,11 @@ pub async fn seal(
             eprintln!("Not all edits of {} were applied: {error:#}", directory.root().display());
         }
     }
-    let after = cluster.wait_for_leader().await?.1.move_in().await?;
+    let (_, leader) = cluster.wait_for_leader().await?;
+    if let Err(error) = chosen.refresh_datanodes(&leader, &leader.move_in().await?, access).await {
+        datanodes::warn(&error);
+    }
+    let after = leader.move_in().await?;
     ensure!(
         txid.is_none_or(|txid| txid <= after.txid),
         "the NameNode {name} is sealed, but the cluster lacks its edits after {}, so it cannot take \
@@ -244,8 +270,8 @@ pub async fn unseal(
         }
         Err(error) if without_cluster => {
             eprintln!(
-                "Warning: the cluster was not told: {error:#}\nIf it still exists, it counts {name} \
-                 as sealed. Seal that NameNode again before a takeover."
+                "Warning: the cluster was not told: {error:#}\nIf it still exists, seal {name} again \
+                 before a takeover."
             );
             chosen.lock(None)?
         }

@@ -36,8 +36,10 @@ impl Datanodes {
         let state = self.state.read();
         let with_ports = [node.name.as_str(), node.address.as_str()];
         let hosts = with_ports.map(|name| name.rsplit_once(':').map_or(name, |(host, _)| host));
-        let names = with_ports.into_iter().chain(hosts);
-        let mut services = names.filter_map(|name| Some(state.settings.hosts.get(name)?.service));
+        let names = Vec::from_iter(with_ports.into_iter().chain(hosts).map(str::to_owned));
+        let entries = names.iter().filter_map(|name| state.settings.hosts.get(name));
+        let listed = state.settings.listed.service(&names);
+        let mut services = entries.map(|host| host.service).chain([listed]);
         services.find(|service| *service != Service::InService).unwrap_or_default()
     }
 

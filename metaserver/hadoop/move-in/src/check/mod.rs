@@ -104,7 +104,9 @@ pub fn check(hdfs: &Hdfs<'_>, target: &Target) -> Result<Report, Error> {
     let (has_kerberos, carried) = (plan.has_kerberos(), plan.carried.clone());
     let has_block_tokens = plan.has_block_tokens();
     let sizes = Sizes::of(&survey.counts);
-    let files = plan.files(sizes, datanodes.map(DataNodes::commands).unwrap_or_default());
+    let mut commands = datanodes.map(DataNodes::commands).unwrap_or_default();
+    commands.extend(datanodes.map(DataNodes::list_command));
+    let files = plan.files(sizes, commands);
 
     datanodes::check(datanodes, has_block_tokens, &mut findings);
     tokens::check_are_used(survey.counts.tokens, has_kerberos, &mut findings);
