@@ -43,7 +43,7 @@ configure() {
 # configure_namenode ID [NAME=VALUE...]: the directory ID stands for the host of that NameNode.
 configure_namenode() {
   local SITE=("${SITE[@]}" "${@:2}" dfs.ha.namenode.id="$1"
-    dfs.namenode.{name.dir,edits.dir.required}"=$WORK/$1/name")
+    dfs.namenode.name.dir="$WORK/$1/name")
   configure "$1/conf"
 }
 
@@ -73,7 +73,7 @@ stop_namenode() { on "$1" manual '--daemon stop namenode'; }
 seal() { on "$1" manual "move-in seal .* $1"; }
 activate() { on "$1" hdfs haadmin -transitionToActive --forceactive "$1"; }
 
-start_follower() { on "$1" daemon "follower-$1" metactl move-in follow "$WORK/$1/name" 7>&-; }
+start_follower() { on "$1" daemon "follower-$1" metactl move-in follow 7>&-; }
 
 # start_datanode NUMBER [OPTION...]
 start_datanode() {

@@ -14,6 +14,8 @@ mod journal;
 mod messages;
 mod node;
 mod survey;
+#[cfg(test)]
+mod tests;
 
 pub use access::Access;
 pub use address::Address;
