@@ -84,6 +84,9 @@ start_datanode() {
 # web HOST PATH [OPTION...]
 web() { curl -sS -m 60 --noproxy '*' --fail-with-body "${@:3}" "http://$1:9870$2"; }
 
+# with_web_access COMMAND...: gives the command the web address of its NameNode. Run it with `on`.
+with_web_access() { NAMENODE=http://$(host_of "$OWN_ID"):9870 "$@"; }
+
 host_of() { printf '%s\n' "${NAMENODES[@]}" | sed -n "s/^$1=//p"; }
 namenode_info() { web "$(host_of "$1")" '/jmx?qry=Hadoop:service=NameNode,name=NameNodeInfo'; }
 is_ready() {

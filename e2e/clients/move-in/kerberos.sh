@@ -23,6 +23,12 @@ web() {
     "https://$1:9871$2"
 }
 
+with_web_access() {
+  local -x KRB5CCNAME=$SECRETS/namenode.cache SSL_CERT_FILE=$SECRETS/cas.crt
+  kinit -kt "$SECRETS/hadoop.keytab" "nn/$(host_of "$OWN_ID")"
+  NAMENODE=https://$(host_of "$OWN_ID"):9871 "$@"
+}
+
 # add_principals KEYTAB PRINCIPAL...
 add_principals() {
   local principal
