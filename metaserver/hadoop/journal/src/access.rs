@@ -9,7 +9,8 @@ use metafs_hdfs_storage::configuration::Configuration;
 use metafs_sasl::Protection;
 
 pub struct Access {
-    pub(crate) http: Client,
+    /// It also serves for the web servers of the NameNodes.
+    pub http: Client,
     /// `None` without Kerberos.
     identity: Option<Identity>,
     user: String,

@@ -6,6 +6,7 @@ use anyhow::{Context as _, anyhow, ensure};
 use futures::future::join_all;
 use metafs_hadoop_client::http;
 use metafs_hdfs_storage::configuration::{Configuration, Nameservice};
+use metafs_journal::Access;
 use metafs_move_in::check::DataNodes;
 use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
 use serde_json::Value;
@@ -21,9 +22,8 @@ pub(super) const MAX_ANSWER: u64 = 64 << 20;
 pub(super) type Listed = Option<Vec<HdfsDataNode>>;
 
 pub(super) struct NameNodes {
-    client: http::Client,
-    /// The name of each NameNode, and the URL of its beans.
-    urls: Vec<(String, String)>,
+    /// The name of each NameNode, the URL of its beans, and a client with its login.
+    urls: Vec<(String, String, http::Client)>,
 }
 
 impl NameNodes {
@@ -40,9 +40,14 @@ impl NameNodes {
             let own = configuration.of(nameservice, namenode);
             let web = own.get(&format!("dfs.namenode.{scheme}-address"))?;
             let address = with_host(web.as_deref().unwrap_or(default), &namenode.rpc_address);
-            urls.push((namenode.name().to_owned(), format!("{scheme}://{address}/{QUERY}")));
+            let client = Access::new(&own, access.options())?.http;
+            urls.push((
+                namenode.name().to_owned(),
+                format!("{scheme}://{address}/{QUERY}"),
+                client,
+            ));
         }
-        Ok(Self { client: access.client()?, urls })
+        Ok(Self { urls })
     }
 
     /// Asks all at once. One of another block pool gives an error.
@@ -51,8 +56,8 @@ impl NameNodes {
         pool: &str,
         timeout: Duration,
     ) -> Vec<(&str, anyhow::Result<Listed>)> {
-        let answers = self.urls.iter().map(|(name, url)| async move {
-            let asked = async { read(&self.client.text(url, MAX_ANSWER).await?, pool) };
+        let answers = self.urls.iter().map(|(name, url, client)| async move {
+            let asked = async { read(&client.text(url, MAX_ANSWER).await?, pool) };
             let answer = tokio::time::timeout(timeout, asked).await;
             (name.as_str(), answer.unwrap_or_else(|_| Err(anyhow!("{url} does not answer"))))
         });
