@@ -154,6 +154,7 @@ make_hdfs() {
   <property name="dfs.namenode.rpc-address.prod.nn1" value="127.0.0.8:8020"/>
   <property name="dfs.namenode.rpc-address.prod.nn2" value="127.0.0.9:8020"/>
   <property name="dfs.namenode.name.dir" value="$NAME_DIR"/>
+  <property name="dfs.namenode.shared.edits.dir" value="qjournal://127.0.0.8:8485/prod"/>
   <property name="dfs.blocksize" value="256m"/>
 </configuration>
 XML

@@ -46,6 +46,9 @@ pub struct Args {
     /// Write the files for the new cluster into this directory. No file is overwritten.
     #[arg(long, value_name = "DIR")]
     write: Option<PathBuf>,
+    /// Accept the obstacle with this name, if it only changes who has access. Can be repeated.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    accept: Vec<String>,
     /// Also list what becomes of each key of the configuration.
     #[arg(long)]
     keys: bool,
@@ -103,7 +106,8 @@ pub async fn run(args: Args, output: Output) -> anyhow::Result<String> {
             progress.during(tokio::task::spawn_blocking(read)).await??
         }
     };
-    let report = check::check(&hdfs(&survey), &target)?;
+    let mut report = check::check(&hdfs(&survey), &target)?;
+    report.accept(&args.accept);
 
     let written = match &args.write {
         Some(directory) if report.possible => write(directory, &report.files)?,
@@ -180,9 +184,16 @@ fn text(report: &Report, written: &[PathBuf], lists_keys: bool) -> String {
         text = text + "\n" + &render::table(&["KEY", "RESULT", "NOTE"], &rows);
     }
     // The obstacles come last, where a terminal still shows them.
-    for (label, list) in [("Warning", &findings.warnings), ("OBSTACLE", &findings.obstacles)] {
+    for (label, list) in [("Warning", &findings.warnings), ("Accepted", &findings.accepted)] {
         for finding in list {
             let _ = writeln!(text, "\n{label} {finding}");
+        }
+    }
+    for finding in &findings.obstacles {
+        let _ = writeln!(text, "\nOBSTACLE {finding}");
+        if finding.acceptable {
+            let _ =
+                writeln!(text, "  To go on with this obstacle, pass --accept {}.", finding.code);
         }
     }
     text.push('\n');
