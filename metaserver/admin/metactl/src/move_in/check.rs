@@ -28,6 +28,9 @@ pub struct Args {
     /// NameNode's /conf. A check of files needs it, and a check of a running NameNode ignores it.
     #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
     conf: Option<PathBuf>,
+    /// The NameNode's hadoop-policy.xml, which its /conf omits. A check of files finds it in --conf.
+    #[arg(long, value_name = "FILE")]
+    policy: Option<PathBuf>,
     /// The nameservice that moves, if the configuration has several.
     #[arg(long, value_name = "ID")]
     nameservice: Option<String>,
@@ -80,6 +83,10 @@ pub async fn run(args: Args, output: Output) -> anyhow::Result<String> {
             "a check of files needs --conf or HADOOP_CONF_DIR. To check a running NameNode, pass \
              http://HOST:PORT or https://HOST:PORT"
         ),
+    };
+    let configuration = match &args.policy {
+        Some(file) => configuration.with_policy_file(file),
+        None => configuration,
     };
     let nameservice = configuration.nameservice(args.nameservice.as_deref())?;
     let datanodes = args.datanodes.as_deref().map(read_datanodes).transpose()?;
