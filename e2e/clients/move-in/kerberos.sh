@@ -3,6 +3,8 @@
 # shellcheck shell=bash
 
 SECRETS=$WORK/secrets
+# metactl trusts the web servers of HDFS.
+export METACTL_HDFS_CA_FILE=$SECRETS/cas.crt
 SITE+=(hadoop.security.authentication=kerberos hadoop.rpc.protection=privacy
   "hadoop.security.auth_to_local=RULE:[2:\$1@\$0]([ndj]n@EXAMPLE.COM)s/.*/hdfs/ DEFAULT"
   dfs.{block.access.token.enable=true,data.transfer.protection=privacy,http.policy=HTTPS_ONLY}

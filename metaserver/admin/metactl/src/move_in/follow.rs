@@ -128,8 +128,11 @@ impl Hdfs {
 
     fn own_directory(&self) -> anyhow::Result<PathBuf> {
         let nameservice = self.configuration.nameservice(None)?;
-        let [only] = &nameservice.namenodes[..] else { bail!("it has no JournalNodes") };
-        let own = self.configuration.directories(&nameservice, only)?;
+        let id = self.configuration.get("dfs.ha.namenode.id")?;
+        let own =
+            nameservice.namenodes.iter().find(|own| own.id == id).or(nameservice.namenodes.first());
+        let own =
+            self.configuration.directories(&nameservice, own.context("it has no NameNode")?)?;
         own.edits.into_iter().next().context("it has no local directory for edits")
     }
 }

@@ -13,7 +13,7 @@ pub struct HdfsAccess {
     #[arg(long, value_name = "NAME", requires = "keytab")]
     principal: Option<String>,
     /// The authorities of HDFS's HTTPS certificates, in PEM. The default is those of the system.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", env = "METACTL_HDFS_CA_FILE", hide_env_values = true)]
     hdfs_ca_file: Option<PathBuf>,
 }
 
