@@ -162,6 +162,8 @@ XML
     {beans: [{LiveNodes: tojson}]}' >jmx.json
 }
 
+follow_directory() { metactl move-in follow "$NAME_DIR" 2>follow.log & }
+
 check_finds_obstacles() {
   local status=0
   metactl move-in check "$HDFS_SAMPLES/obstacles" --write refused >obstacles.txt || status=$?

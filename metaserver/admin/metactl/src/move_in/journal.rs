@@ -18,7 +18,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(250);
 const MAX_PAUSE: Duration = Duration::from_secs(5);
 const PAUSE_PER_EFFORT: u32 = 4;
 /// How long a command that should end waits for an edit. A JournalNode keeps its metrics for 10 s.
-const PATIENCE: Duration = Duration::from_secs(15);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The JournalNodes in the configuration of one NameNode.
 pub(super) fn configured(configuration: &Configuration) -> anyhow::Result<Option<Address>> {
@@ -126,7 +126,7 @@ impl Follower {
                 bail!("the JournalNodes lack the edits {} to {}", txid + 1, first - 1);
             }
             ensure!(
-                advanced.elapsed() < PATIENCE,
+                advanced.elapsed() < COMMIT_TIMEOUT,
                 "the JournalNodes do not show whether the edit {} is committed. Start all of them, \
                  or make a NameNode active once",
                 txid + 1
