@@ -13,6 +13,20 @@ fn is_redacted(value: &str) -> bool {
     REDACTED.iter().any(|mark| value.contains(mark))
 }
 
+/// Whether each NameNode gives itself this property, so that no administrator has chosen it.
+fn is_set_at_start(property: &xml::Property) -> bool {
+    const FILTERS: [&str; 2] = [
+        "org.apache.hadoop.http.lib.StaticUserWebFilter",
+        "org.apache.hadoop.hdfs.web.AuthFilterInitializer",
+    ];
+    let value = property.value.as_deref().unwrap_or_default();
+    match property.name.as_str() {
+        "dfs.namenode.startup" | "mapreduce.client.genericoptionsparser.used" => true,
+        "hadoop.http.filter.initializers" => value.split(',').all(|it| FILTERS.contains(&it)),
+        name => name.starts_with("rpc.engine."),
+    }
+}
+
 impl Configuration {
     /// Parses an answer to `/conf`, and opens no file that it names. Errors start with `source`.
     ///
@@ -33,7 +47,7 @@ impl Configuration {
             present == it.name || !names.contains(present)
         });
         properties.retain(|it| !(it.is_default && it.value.as_deref().is_some_and(is_redacted)));
-        let defaults = properties.iter().filter(|it| it.is_default);
+        let defaults = properties.iter().filter(|it| it.is_default || is_set_at_start(it));
         let defaults = defaults.map(|it| present_name(&it.name).to_owned()).collect();
         let merged = Self::merge(properties, environment.clone());
         Ok(Self { defaults, origin: Origin::Answer, ..merged })

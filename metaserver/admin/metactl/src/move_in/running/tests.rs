@@ -12,6 +12,7 @@ const IMAGE: &str = concat!(
 const CONF: &str = r#"<configuration>
     <property name="fs.defaultFS" value="hdfs://nn"/>
     <property name="dfs.nameservice.id" value="prod"/>
+    <property name="dfs.namenode.startup" value="REGULAR"/>
     <property name="of.java" value="${user.name}"/>
     <property name="of.shell" value="${env.PATH:-none}"/>
     <property name="hidden" value="******"/>
@@ -61,6 +62,7 @@ async fn variables_are_those_of_the_namenode_and_a_redacted_value_is_never_used(
         assert_eq!(configuration.get(key).unwrap().as_deref(), value);
         assert!(configuration.variables_from_environment(key).is_empty());
     }
+    assert!(configuration.sets("hidden") && !configuration.sets("dfs.namenode.startup"));
     fails_with(configuration.get("hidden"), "hides its value");
     fails_with(configuration.get("of.hidden"), "hides its value");
     fails_with(namenode.configuration(Some("other")).await, "is a NameNode of \"prod\"");
