@@ -130,7 +130,8 @@ pub(super) fn check(datanodes: Option<&DataNodes>, has_tokens: bool, findings: &
         Finding::new("DataNodeVersionUnknown", problem, remedy)
     };
     let Some(DataNodes { live, dead }) = datanodes.filter(|all| !all.live.is_empty()) else {
-        return findings.warn(unknown(SAVE));
+        let remedy = if datanodes.is_some() { "Check again when DataNodes are live" } else { SAVE };
+        return findings.warn(unknown(remedy));
     };
     for (name, node) in live.iter().chain(dead.iter().filter(|(_, node)| !node.is_leaving())) {
         if node.num_blocks > MAX_DATANODE_REPLICAS {

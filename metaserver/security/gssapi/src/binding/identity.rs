@@ -37,7 +37,16 @@ impl Identity {
     fn credentials(&self) -> Result<Credentials, Error> {
         match self {
             Self::TicketCache => Ok(Credentials::of_process()),
-            Self::Keytab { keytab, principal } => Credentials::of_client(keytab, principal),
+            Self::Keytab { keytab, principal } => Credentials::of_client(keytab, principal)
+                .map_err(|error| {
+                    // The library blames its cache if the keytab is missing, or lacks the principal.
+                    let cause = std::fs::File::open(keytab)
+                        .map_or_else(|it| it.to_string(), |_| error.message);
+                    Error::new(
+                        error.kind,
+                        format!("cannot log in as {principal} with {}: {cause}", keytab.display()),
+                    )
+                }),
         }
     }
 }
