@@ -51,10 +51,10 @@ pub(super) fn check(
         return Ok(());
     }
     let shown = directory.map(|path| path.display().to_string());
-    let places_images = configuration.origin() == Origin::Answer
-        || views.iter().any(|own| own.sets(NAME))
+    let is_of_namenode = configuration.origin() == Origin::Answer
+        || views.iter().any(|own| own.sets(NAME) || own.sets(SHARED))
         || directory.is_none() && configuration.sets("hadoop.tmp.dir");
-    if !places_images {
+    if !is_of_namenode {
         let problem = format!(
             "The configuration lacks {NAME}, so it is probably that of a client, which hides \
              authorizers, the supergroup and more"

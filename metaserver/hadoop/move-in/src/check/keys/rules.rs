@@ -148,7 +148,7 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         fixed("true"),
     ),
     (
-        "dfs.namenode.snapshot.trashroot.enabled
+        "dfs.permissions.ContentSummary.subAccess dfs.namenode.snapshot.trashroot.enabled
          dfs.namenode.snapshot.deletion.ordered dfs.namenode.delegation.token.always-use
          dfs.namenode.reject-unresolved-dn-topology-mapping dfs.ha.allow.stale.reads
          dfs.namenode.send.qop.enabled hadoop.ssl.require.client.cert
@@ -230,8 +230,7 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ),
     ("hadoop.security.auth_to_local.mechanism", rights("hadoop")),
     (
-        "dfs.permissions.allow.owner.set.quota dfs.permissions.ContentSummary.subAccess
-         dfs.storage.policy.permissions.superuser-only",
+        "dfs.permissions.allow.owner.set.quota dfs.storage.policy.permissions.superuser-only",
         rights("false"),
     ),
     (
