@@ -151,3 +151,23 @@ fn the_check_refuses_what_only_the_conversion_finds_and_names_the_path() {
     let examples = &survey.findings.obstacles[0].examples;
     assert_eq!(*examples, ["/files: the directory has \"empty\" twice"]);
 }
+
+#[test]
+fn a_block_size_of_zero_becomes_one_as_in_a_namenode() {
+    let (sample, _directory) = Sample::of(PLAIN)[1].copy();
+    let last_size = || {
+        let image = Image::open(&sample.image.path).unwrap();
+        let sizes = image.inodes().unwrap().filter_map(|inode| match inode.unwrap().body {
+            Body::File(file) => Some(file.block_size),
+            _ => None,
+        });
+        sizes.last().unwrap()
+    };
+    // The size is between its own tag and that of the permission.
+    let field = |size: Vec<u8>| [vec![32], size, vec![41]].concat();
+    let size = varint(last_size());
+    let zero = size.iter().map(|byte| byte & 0x80).collect();
+    sample.write(&replaced(sample.bytes(), &field(size), &field(zero)));
+    assert_eq!(last_size(), 1);
+    sample.export().unwrap();
+}
