@@ -73,7 +73,10 @@ pub fn decode(record: &Record) -> Edit {
     let change = change.unwrap_or_else(|error| {
         Change::Unsupported(match error {
             DecodeError::Obstacle(obstacle) => {
-                format!("{}. Undo the change in HDFS, and import a later image", obstacle.problem())
+                format!(
+                    "{}. Apply the remedy from `metactl move-in check`, and import a later image",
+                    obstacle.problem()
+                )
             }
             other => format!("{other} (opcode {}, layout {})", record.opcode, record.layout),
         })
