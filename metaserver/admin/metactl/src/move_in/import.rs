@@ -118,6 +118,8 @@ fn next_image(
         (Some(later), _) if started.phase != MovePhase::Following => bail!(
             "the cluster has taken over after the edit {txid}, so it cannot import the image {later}"
         ),
+        // Edits can still bring the cluster there, so a repeated command replaces nothing.
+        (_, None) if wanted.is_none() && !started.importing => resumed,
         (Some(later), _) if format.has(LATER_IMAGE) => Ok(Some(directory.image(later)?)),
         _ if started.importing => resumed,
         (Some(_), stopped) if stopped.is_some() || wanted.is_some() => bail!(
@@ -324,6 +326,7 @@ mod tests {
             (MoveInStatus { txid: newest, ..stopped.clone() }, Format::V6, Err("-saveNamespace")),
             (MoveInStatus { block_pool: "BP-2".into(), ..stopped }, Format::V6, Err("BP-2, not")),
             (follows.clone(), Format::V5, Ok(None)),
+            (follows.clone(), Format::V6, Ok(None)),
             (MoveInStatus { txid: newest, ..follows.clone() }, Format::V6, Ok(None)),
             (
                 MoveInStatus { phase: MovePhase::TakenOver, ..follows },
