@@ -43,7 +43,8 @@ pub(super) async fn prove(
         anyhow::Ok(txid_of_seal(&before.seals, namenode.name(), last))
     };
     match send.await {
-        Err(error) if is_required => {
+        // Nobody reads the directories of a NameNode that is gone.
+        Err(error) if is_required && !is_gone => {
             eprintln!("Relying on dfs.namenode.edits.dir.required: {error:#}");
             Ok(None)
         }
