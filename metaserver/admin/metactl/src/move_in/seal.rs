@@ -98,16 +98,22 @@ impl Chosen {
         let Some(access) = status.vitals.as_ref().and_then(|own| own.client_access.as_ref()) else {
             return Ok(());
         };
-        let mut members = Vec::new();
+        // The names still match while the DNS fails.
+        let (mut members, mut names) = (Vec::new(), Vec::new());
         for own in leader.external().await?.unwrap_or_default().servers.into_values() {
-            members.extend(resolve(&format!("{}:{}", own.url_host(), own.rpc)).await);
+            names.push(format!("{}:{}", own.url_host(), own.rpc));
         }
         for progress in status.members.values().filter(|_| !cluster.is_outside()) {
-            let addresses = resolve(&progress.member.admin).await.into_iter();
-            members.extend(addresses.map(|own| SocketAddr::new(own.ip(), access.rpc_port)));
+            let host = progress.member.admin.rsplit_once(':');
+            names.extend(host.map(|(host, _)| format!("{host}:{}", access.rpc_port)));
+        }
+        for name in &names {
+            members.extend(resolve(name).await);
         }
         for namenode in std::mem::take(&mut self.nameservice.namenodes) {
-            if resolve(&namenode.rpc_address).await.iter().any(|own| members.contains(own)) {
+            if names.contains(&namenode.rpc_address)
+                || resolve(&namenode.rpc_address).await.iter().any(|own| members.contains(own))
+            {
                 let name = namenode.name();
                 ensure!(namenode != self.namenode, "{name} is a metafs server, and no NameNode");
             } else {
