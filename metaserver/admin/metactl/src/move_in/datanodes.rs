@@ -11,6 +11,7 @@ use clap::Args;
 use metafs_admin_api::{Client, UnsealRequest};
 use metafs_hdfs_storage::configuration::{Configuration, Environment};
 use metafs_move_in::check::DataNodes;
+use metafs_namespace::features::HDFS_DATANODES;
 use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
 
 use super::hdfs_access::HdfsAccess;
@@ -38,7 +39,14 @@ pub struct Options {
 
 pub async fn run(cluster: &ClusterClient, options: Options) -> anyhow::Result<String> {
     let Options { file, conf, nameservice, access } = options;
-    let (_, leader) = cluster.wait_for_leader().await?;
+    let (status, leader) = cluster.wait_for_leader().await?;
+    // `datanodes.sh` ends with this command, and must still work on a cluster of format 5.
+    if file.is_some() && !status.format_version.has(HDFS_DATANODES) {
+        return Ok(format!(
+            "The cluster keeps no list of DataNodes, because that needs format version {}.\n",
+            HDFS_DATANODES.format
+        ));
+    }
     let count = match file {
         Some(file) => {
             let nodes = read(&file).with_context(|| format!("cannot read {}", file.display()))?;
