@@ -3,7 +3,10 @@
 use anyhow::ensure;
 use metafs_admin_api::{SealRequest, TakeOverRequest};
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::features::HDFS_DATANODES;
 use metafs_namespace::keys::{self, table};
+use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
+use metafs_namespace::settings::Service;
 use serde_json::json;
 
 use super::{Stage, media};
@@ -26,6 +29,7 @@ pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Res
     let hdfs = hdfs_sample("whole");
     cluster.metactl_ok(["move-in", "import", &hdfs, "--image", "0"]).await?;
     cluster.metactl_ok(["move-in", "follow", &hdfs, "--once"]).await?;
+    list_dead_datanode(cluster.server(0)).await?;
     seal(cluster.server(0)).await?;
     media::store(cluster, sample, Stage::Following).await?;
 
@@ -55,6 +59,21 @@ pub(super) async fn report_replicas(server: &Server, files: &Sample) -> anyhow::
     let blocks = rows.map(|(key, value)| Ok(keys::decode::<FileBlock>(&key, &value)?.block));
     let report = encode_report(blocks.collect::<anyhow::Result<Vec<_>>>()?.into_iter());
     Reporter::register(0, server.rpc_address()).await?.full_report(0, report).await
+}
+
+async fn list_dead_datanode(server: &Server) -> anyhow::Result<()> {
+    let dead = HdfsDataNode {
+        name: "datanode.invalid:9866".into(),
+        address: "192.0.2.1:9866".into(),
+        uuid: Some("dead".into()),
+        rack: Some("/rack-1".into()),
+        service: Service::InService,
+        is_needed: false,
+    };
+    if server.status().await?.format_version.has(HDFS_DATANODES) {
+        server.admin().put_hdfs_datanodes(&[dead]).await?;
+    }
+    Ok(())
 }
 
 async fn seal(server: &Server) -> anyhow::Result<()> {
