@@ -43,7 +43,7 @@ pub(super) async fn prove(
         anyhow::Ok(txid_of_seal(&before.seals, namenode.name(), last))
     };
     match send.await {
-        // Nobody reads the directories of a NameNode that is gone.
+        // A NameNode that is gone has no directory to rely on.
         Err(error) if is_required && !is_gone => {
             eprintln!("Relying on dfs.namenode.edits.dir.required: {error:#}");
             Ok(None)
