@@ -19,7 +19,10 @@ pub enum Error {
     #[error("Ranger's service is not supported: {0:.300}")]
     Service(String),
     /// A policy for tags could deny any path.
-    #[error("tag policies are not supported: disable policy {0}, or unlink the tag service")]
+    #[error(
+        "tag policies are not supported, and policy {0} applies to HDFS: write path policies for \
+         any tagged paths, then clear the tag service of the HDFS service in Ranger"
+    )]
     Tags(PolicyId),
     /// A security zone replaces the policies for its paths.
     #[error("security zones are not supported: remove the service from the zone {0:.100}")]
