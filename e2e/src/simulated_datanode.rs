@@ -121,6 +121,20 @@ impl Reporter {
         Ok(reporter)
     }
 
+    /// Sends frequent heartbeats until `work` is done.
+    pub async fn live_during<T>(
+        mut self,
+        work: impl Future<Output = anyhow::Result<T>>,
+    ) -> anyhow::Result<T> {
+        let mut work = Box::pin(work);
+        loop {
+            match tokio::time::timeout(Duration::from_millis(100), &mut work).await {
+                Ok(result) => return result,
+                Err(_) => self.send_heartbeat().await?,
+            }
+        }
+    }
+
     /// Reports a replica of each block, until the channel is closed.
     pub async fn run(mut self, mut blocks: UnboundedReceiver<BlockProto>) -> anyhow::Result<()> {
         let mut heartbeats = tokio::time::interval(HEARTBEAT_INTERVAL);

@@ -192,7 +192,7 @@ async fn cold_files_move_without_datanodes_and_their_former_objects_stay_while_t
         give_up_history(cluster).await?;
         cluster.metactl_ok(DELETE).await?;
         ensure!(files(&former) == 0);
-        let paths = questions::paths(cluster, Stage::Tiered).await?;
+        let paths = questions::paths(cluster, &sample, Stage::Tiered).await?;
         answers::ensure_same(&sample.record_of(Stage::Tiered)?.paths, &paths)
     })
     .await;

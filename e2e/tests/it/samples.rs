@@ -259,7 +259,7 @@ async fn cold_files_of_format_5_are_not_uploaded_again_after_a_restore_even_from
         with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 6, async |cluster| {
             let blocks = stages::continue_backup(cluster, &sample, is_copy).await?;
             ensure!((blocks.uploaded_blocks, blocks.only_in_store) == (0, 6), "{blocks:?}");
-            let paths = questions::paths(cluster, Stage::Tiered).await?;
+            let paths = questions::paths(cluster, &sample, Stage::Tiered).await?;
             answers::ensure_same(&sample.record_of(Stage::Tiered)?.paths, &paths)
         })
         .await;
@@ -281,7 +281,7 @@ async fn compare_stage(
         &questions::state(cluster, stage, medium).await?,
     )?;
     formats::raise(cluster).await?;
-    answers::ensure_same(&record.paths, &questions::paths(cluster, stage).await?)?;
+    answers::ensure_same(&record.paths, &questions::paths(cluster, sample, stage).await?)?;
     verify(cluster).await
 }
 

@@ -98,7 +98,7 @@ async fn record(options: &Options, sample: &Sample, stage: Stage) -> anyhow::Res
         let ask = async |cluster: &mut Cluster| {
             open(cluster, sample, stage, medium).await?;
             states.insert(medium, questions::state(cluster, stage, medium).await?);
-            let paths = questions::paths(cluster, stage).await?;
+            let paths = questions::paths(cluster, sample, stage).await?;
             ensure_same(first.get_or_insert(paths.clone()), &paths)
         };
         on_new_server(options, ask).await.with_context(|| format!("{stage:?}, {medium:?}"))?;

@@ -34,8 +34,7 @@ pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Res
     media::store(cluster, sample, Stage::Following).await?;
 
     let files = sample.stage(Stage::Following);
-    report_replicas(cluster.server(0), &files).await?;
-    take_over(cluster.server(0)).await?;
+    take_over_with_replicas(cluster.server(0), &files).await?;
     ensure!(cluster.client().delete("/whole/newer").await?, "no file of HDFS was deleted");
     cluster.client().mkdirs("/after-the-takeover").await?;
     media::store(cluster, sample, Stage::TakenOver).await?;
@@ -54,11 +53,13 @@ pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Res
 }
 
 /// Registers a simulated DataNode that has all blocks of the export.
-pub(super) async fn report_replicas(server: &Server, files: &Sample) -> anyhow::Result<()> {
+pub(super) async fn report_replicas(server: &Server, files: &Sample) -> anyhow::Result<Reporter> {
     let rows = files.exported_rows()?.into_iter().filter(|(key, _)| key[0] == table::BLOCK);
     let blocks = rows.map(|(key, value)| Ok(keys::decode::<FileBlock>(&key, &value)?.block));
     let report = encode_report(blocks.collect::<anyhow::Result<Vec<_>>>()?.into_iter());
-    Reporter::register(0, server.rpc_address()).await?.full_report(0, report).await
+    let mut datanode = Reporter::register(0, server.rpc_address()).await?;
+    datanode.full_report(0, report).await?;
+    Ok(datanode)
 }
 
 async fn list_dead_datanode(server: &Server) -> anyhow::Result<()> {
@@ -85,6 +86,11 @@ async fn seal(server: &Server) -> anyhow::Result<()> {
     };
     server.admin().seal(&request).await?;
     Ok(())
+}
+
+/// The takeover waits for a heartbeat of the simulated DataNode.
+pub(super) async fn take_over_with_replicas(server: &Server, files: &Sample) -> anyhow::Result<()> {
+    report_replicas(server, files).await?.live_during(take_over(server)).await
 }
 
 /// Records the seal first, because an import or a restore forgets it.

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::{Medium, Stage, moves, policies, tiering, zones};
 use crate::cluster::{Cluster, TIMEOUT};
+use crate::sample::Sample;
 use crate::sample::answers::{self, Answers};
 use crate::sessions;
 use crate::wait::eventually;
@@ -53,12 +54,12 @@ pub async fn state(cluster: &Cluster, stage: Stage, medium: Medium) -> anyhow::R
 
 /// Takes the step after which the cluster serves clients, and asks about each path. A cluster that
 /// has handed over must refuse that step, and gives no answers.
-pub async fn paths(cluster: &Cluster, stage: Stage) -> anyhow::Result<Answers> {
+pub async fn paths(cluster: &Cluster, sample: &Sample, stage: Stage) -> anyhow::Result<Answers> {
     let server = cluster.server(0);
     let cancel = CancelRequest { never_handed_over: true, orphan_newer_blocks: true };
     match stage {
         Stage::Tiered | Stage::Restored | Stage::TakenOver => {}
-        Stage::Following => moves::take_over(server).await?,
+        Stage::Following => moves::take_over_with_replicas(server, &sample.stage(stage)).await?,
         Stage::Stopped => server.admin().cancel_move_out(&cancel).await.map(drop)?,
         Stage::HandedOver => {
             let result = server.admin().cancel_move_out(&cancel).await;

@@ -16,7 +16,9 @@ use metafs_namespace::move_in::{Accepted, Facts, MoveIn, MoveOp, Obstacle, Phase
 use metafs_namespace::{Op, RowsError, View};
 
 use super::{AdminError, AdminState, done, hdfs_tokens, parse};
-use crate::cutover::datanodes::{Comparison, Doubt, RENEW_MS, Registered, is_stale};
+use crate::cutover::datanodes::{
+    Comparison, Doubt, RENEW_MS, Registered, is_stale, owes_heartbeat,
+};
 use crate::cutover::{Hindrance, policies, seals, zones};
 use crate::ranger::health::age;
 use crate::replica::Replica;
@@ -25,6 +27,8 @@ use crate::state::ServerState;
 /// How long a takeover waits for the count of the blocks that the last edits have changed.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 const COUNT_INTERVAL: Duration = Duration::from_millis(20);
+/// How often a takeover looks for new heartbeats.
+const HEARTBEAT_POLL: Duration = Duration::from_millis(50);
 
 /// Limits of the list of the DataNodes of HDFS and of each name in it, bytes.
 pub(super) const MAX_LIST: usize = 4 << 20;
@@ -293,7 +297,34 @@ pub async fn take_over(
     State(admin): State<AdminState>,
     body: Bytes,
 ) -> Result<Json<Done>, AdminError> {
-    let TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, accept } = parse(&body)?;
+    let request: TakeOverRequest = parse(&body)?;
+    let asked = Instant::now();
+    // Other obstacles are named without a wait.
+    let mut entry = check_takeover(&admin, &request).await?;
+    if is_following(admin.node()?)? {
+        await_heartbeats(&admin.server, asked).await;
+        entry = check_takeover(&admin, &request).await?;
+    }
+    admin.propose(Op::MoveIn(entry)).await
+}
+
+/// Waits until each DataNode has sent a heartbeat after `since`, or is stale.
+async fn await_heartbeats(server: &ServerState, since: Instant) {
+    loop {
+        let now = Instant::now();
+        if !server.datanodes().datanodes(now).iter().any(|own| owes_heartbeat(own, now - since)) {
+            return;
+        }
+        tokio::time::sleep(HEARTBEAT_POLL).await;
+    }
+}
+
+/// Returns the entry of the takeover, or an error with all obstacles.
+async fn check_takeover(
+    admin: &AdminState,
+    request: &TakeOverRequest,
+) -> Result<MoveOp, AdminError> {
+    let TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, ref accept } = *request;
     let accepted = Accepted { missing_blocks: missing_in_hdfs, newer_blocks: orphan_newer_blocks };
     let node = admin.node()?;
     node.read().await?;
@@ -302,7 +333,7 @@ pub async fn take_over(
         let problems = admin.server.check_zone_keys().await.map_err(internal)?;
         of_zones.extend(zones::without_keys(&problems));
     }
-    let silent = silent_blocks(&admin).await?;
+    let silent = silent_blocks(admin).await?;
     let (index, deadline) = (node.applied_index(), Instant::now() + COUNT_TIMEOUT);
     let (obstacles, reported) = loop {
         let is_counted = admin.server.datanodes().move_counts().index >= index;
@@ -312,7 +343,7 @@ pub async fn take_over(
         let obstacles = record.obstacles(&facts, accepted);
         if !obstacles.contains(&Obstacle::Counting) || Instant::now() >= deadline {
             let present =
-                Present::observe(&admin.server, node, (&record, &facts), of_zones, &accept);
+                Present::observe(&admin.server, node, (&record, &facts), of_zones, accept);
             break (present.map_err(internal)?.sentences(&obstacles), facts.reported);
         }
         tokio::time::sleep(COUNT_INTERVAL).await;
@@ -321,7 +352,7 @@ pub async fn take_over(
         let list: String = obstacles.iter().map(|obstacle| format!("\n- {obstacle}.")).collect();
         return Err(AdminError::new(ErrorCode::Conflict, format!("cannot take over:{list}")));
     }
-    admin.propose(Op::MoveIn(MoveOp::TakeOver { reported })).await
+    Ok(MoveOp::TakeOver { reported })
 }
 
 /// `POST /v1/move-in/finalize`.

@@ -31,6 +31,12 @@ pub(crate) fn is_stale(info: &DatanodeInfo) -> bool {
     !info.is_live || Duration::from_millis(info.silent_ms) >= STALE_AFTER
 }
 
+/// Whether a DataNode counts as live only because of a heartbeat from before the last `period`.
+/// None does if the period is longer than [`STALE_AFTER`].
+pub(crate) fn owes_heartbeat(info: &DatanodeInfo, period: Duration) -> bool {
+    !is_stale(info) && u128::from(info.silent_ms) >= period.as_millis()
+}
+
 impl From<DatanodeInfo> for Registered {
     fn from(info: DatanodeInfo) -> Self {
         let (is_stale, own) = (is_stale(&info), info.registration);
