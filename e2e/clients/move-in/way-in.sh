@@ -56,7 +56,7 @@ take_over() {
   ask writer pause
   stop_namenode "$last"
   seal "$last"
-  manual 'move-in take-over'
+  on "$last" manual 'move-in take-over'
 }
 
 # has_datanodes RACK STATES: the states are in the order of the DataNodes' numbers.

@@ -2,10 +2,12 @@
 
 use std::fs;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use anyhow::ensure;
-use metafs_admin_api::SealRequest;
+use metafs_admin_api::{SealRequest, TakeOverRequest};
 use metafs_e2e::cluster::{Cluster, Options, TIMEOUT, with_cluster};
+use metafs_e2e::simulated_datanode::{Reporter, encode_report};
 use metafs_e2e::wait::eventually;
 use metafs_namespace::Format;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -25,11 +27,25 @@ fn addresses(cluster: &Cluster) -> [(&'static str, SocketAddr); 3] {
 
 /// Records the seal of `nn1`, and takes the server for a NameNode.
 async fn seal(cluster: &Cluster) -> anyhow::Result<()> {
+    seal_with(cluster, &addresses(cluster), None).await
+}
+
+async fn seal_with(
+    cluster: &Cluster,
+    all: &[(&str, SocketAddr)],
+    journal: Option<String>,
+) -> anyhow::Result<()> {
     let admin = cluster.server(0).admin();
-    let configured = addresses(cluster).map(|(id, own)| (id.to_owned(), own.to_string())).into();
+    let configured = all.iter().map(|&(id, own)| (id.to_owned(), own.to_string())).collect();
     let txid = Some(admin.move_in().await?.txid);
     admin
-        .seal(&SealRequest { name_node: "nn1".into(), txid, configured, has_ranger: false })
+        .seal(&SealRequest {
+            name_node: "nn1".into(),
+            txid,
+            configured,
+            has_ranger: false,
+            journal,
+        })
         .await?;
     Ok(())
 }
@@ -74,6 +90,32 @@ async fn a_namenode_that_answers_once_loses_its_seal_without_an_edit_follower() 
         seal(cluster).await?;
         ensure!(admin.move_in().await?.unconfirmed_seals.is_empty());
         Ok(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_takeover_needs_the_journal_of_a_seal_and_a_heartbeat_after_the_request() {
+    with_cluster(one_server(), TIMEOUT * 3, async |cluster| {
+        cluster.metactl_ok(["move-in", "import", SAMPLE]).await?;
+        let (server, only) = (cluster.server(0), [addresses(cluster)[0]]);
+        let journal = format!("qjournal://{}/prod", server.address(18485));
+        seal_with(cluster, &only, Some(journal)).await?;
+        cluster.metactl_fails(["move-in", "take-over"], "must confirm the last edit").await?;
+
+        seal_with(cluster, &only, None).await?;
+        let admin = server.admin();
+        admin.put_hdfs_datanodes(&[]).await?;
+        let mut datanode = Reporter::register(0, server.rpc_address()).await?;
+        datanode.full_report(0, encode_report(std::iter::empty())).await?;
+        let is_possible = async || Ok(admin.move_in().await?.obstacles.is_empty().then_some(()));
+        eventually("the end of all obstacles", TIMEOUT, is_possible).await?;
+        datanode.send_heartbeat().await?;
+        let request = TakeOverRequest::default();
+        let mut takeover = Box::pin(async { anyhow::Ok(admin.take_over(&request).await?) });
+        let early = tokio::time::timeout(Duration::from_millis(500), &mut takeover).await;
+        ensure!(early.is_err(), "it has not waited for a heartbeat: {early:?}");
+        datanode.live_during(takeover).await.map(drop)
     })
     .await;
 }

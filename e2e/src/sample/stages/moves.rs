@@ -83,6 +83,7 @@ async fn seal(server: &Server) -> anyhow::Result<()> {
         txid: Some(server.admin().move_in().await?.txid),
         configured: [("nn1".into(), "127.0.0.1:1".into())].into(),
         has_ranger: false,
+        journal: None,
     };
     server.admin().seal(&request).await?;
     Ok(())

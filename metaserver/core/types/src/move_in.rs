@@ -38,6 +38,9 @@ pub struct MoveInStatus {
     /// The RPC addresses of the NameNodes.
     #[serde(default)]
     pub name_node_addresses: BTreeMap<String, String>,
+    /// The URI of the JournalNodes on which a seal rests. The takeover must read them again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub journal: Option<String>,
     /// DataNodes that have sent a full report, and are not stale.
     pub data_nodes: u64,
     /// While following: the blocks without a readable replica; `None`: they are not counted yet.
@@ -91,6 +94,9 @@ pub struct SealRequest {
     /// That file names Ranger's plugin.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_ranger: bool,
+    /// The URI of the JournalNodes that have shown the last acknowledged edit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub journal: Option<String>,
 }
 
 /// The answer to `POST /v1/move-in/make-room`.

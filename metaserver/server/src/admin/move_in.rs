@@ -152,6 +152,7 @@ fn status_with(
         stopped: record.stopped,
         name_nodes: record.name_nodes.into_iter().map(|(id, seal)| (id, seal.is_some())).collect(),
         name_node_addresses: record.addresses,
+        journal: server.seals().journal(),
         data_nodes: reporting_datanodes(server),
         missing_blocks: facts.missing_blocks,
         under_replicated_blocks: counts.under_replicated,
@@ -200,13 +201,13 @@ fn relies_on_seal(node: &Replica, name_node: &str) -> bool {
 
 /// `POST /v1/move-in/seal`.
 pub async fn seal(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
-    let SealRequest { name_node, txid, configured, has_ranger } = parse(&body)?;
+    let SealRequest { name_node, txid, configured, has_ranger, journal } = parse(&body)?;
     let seal = txid.map_or(Seal::Gone, |txid| Seal::Directories { txid });
     let (server, node) = (admin.server.clone(), admin.node()?.clone());
     let (name, term, now) = (name_node.clone(), term(&node), Instant::now());
     let address = configured.get(&name).cloned();
     let done = admin.propose(Op::MoveIn(MoveOp::Seal { name_node, seal, configured })).await?;
-    server.seals().confirm(name.clone(), term, now, has_ranger);
+    server.seals().confirm(name.clone(), term, now, has_ranger, journal);
     if let Some(address) = address {
         tokio::spawn(async move {
             let is_needed = || relies_on_seal(&node, &name);

@@ -62,8 +62,24 @@ pub struct HdfsOptions {
 }
 
 impl HdfsOptions {
-    pub(super) fn has_conf(&self) -> bool {
-        self.conf.is_some()
+    /// See [`Follower::report_end`]. It asks the JournalNodes of `uri`, or else those of the
+    /// configuration. Without any, it returns 0.
+    pub(super) async fn report_end(
+        self,
+        cluster: &ClusterClient,
+        uri: Option<&str>,
+    ) -> anyhow::Result<u64> {
+        let Hdfs { configuration, access } = if self.conf.is_some() {
+            self.read()?
+        } else {
+            Hdfs { configuration: Configuration::from_pairs([]), access: self.access }
+        };
+        let address = match uri {
+            Some(uri) => Some(uri.parse::<Address>()?),
+            None => journal::configured(&configuration)?,
+        };
+        let Some(address) = address else { return Ok(0) };
+        Follower::open(cluster, address, &configuration, &access).await?.report_end().await
     }
 
     pub(super) fn nameservice(&self) -> anyhow::Result<(Configuration, Nameservice)> {
@@ -126,13 +142,6 @@ impl Hdfs {
         let Some(address) = journal::configured(&self.configuration)? else { return Ok(None) };
         let follower = Follower::open(cluster, address, &self.configuration, &self.access).await?;
         follower.send_until(Some(until)).await.map(Some)
-    }
-
-    /// Tells the cluster the last committed edit of the JournalNodes, if there are any.
-    pub(super) async fn report_end(&self, cluster: &ClusterClient) -> anyhow::Result<u64> {
-        let Some(address) = journal::configured(&self.configuration)? else { return Ok(0) };
-        let follower = Follower::open(cluster, address, &self.configuration, &self.access).await?;
-        follower.report_end().await
     }
 
     /// The JournalNodes that the command line means. `None`: it means a directory.

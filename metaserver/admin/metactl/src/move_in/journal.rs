@@ -20,8 +20,23 @@ const COMMIT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The JournalNodes in the configuration of one NameNode.
 pub(super) fn configured(configuration: &Configuration) -> anyhow::Result<Option<Address>> {
+    configured_uri(configuration)?.map(|uri| uri.parse()).transpose()
+}
+
+pub(super) fn configured_uri(configuration: &Configuration) -> anyhow::Result<Option<String>> {
     let shared = configuration.list("dfs.namenode.shared.edits.dir")?;
-    shared.iter().find(|uri| uri.starts_with(Address::SCHEME)).map(|uri| uri.parse()).transpose()
+    Ok(shared.into_iter().find(|uri| uri.starts_with(Address::SCHEME)))
+}
+
+/// Ends a wait that began at `since`, for the fate of the edit after `txid`.
+fn check_commit_timeout(since: Instant, txid: u64) -> anyhow::Result<()> {
+    ensure!(
+        since.elapsed() < COMMIT_TIMEOUT,
+        "the JournalNodes do not show whether the edit {} is committed. Start all of them, or make \
+         a NameNode active once",
+        txid + 1
+    );
+    Ok(())
 }
 
 /// What the JournalNodes had in one round.
@@ -122,21 +137,25 @@ impl Follower {
             } else if let Some(first) = seen.gap {
                 bail!("the JournalNodes lack the edits {} to {}", txid + 1, first - 1);
             }
-            ensure!(
-                advanced.elapsed() < COMMIT_TIMEOUT,
-                "the JournalNodes do not show whether the edit {} is committed. Start all of them, \
-                 or make a NameNode active once",
-                txid + 1
-            );
+            check_commit_timeout(advanced, txid)?;
             tokio::time::sleep(PAUSE).await;
             self.position = self.sender.send(&self.empty).await?;
         }
     }
 
-    /// Returns the last committed transaction. A cluster that lacks it learns of it.
+    /// Returns the last committed transaction. A cluster that lacks it learns of it. For any other
+    /// cluster, it proves that HDFS has acknowledged no edit after those of the cluster.
     pub(super) async fn report_end(mut self) -> anyhow::Result<u64> {
-        let known_txid = self.journal.survey(self.position.txid).await?.committed();
-        if known_txid > self.position.txid
+        let (txid, start) = (self.position.txid, Instant::now());
+        let known_txid = loop {
+            let survey = self.journal.survey(txid).await?;
+            if survey.committed() > txid || survey.acknowledged_at_most() <= txid {
+                break survey.committed();
+            }
+            check_commit_timeout(start, txid)?;
+            tokio::time::sleep(PAUSE).await;
+        };
+        if known_txid > txid
             && let Err(error) = self.sender.send(&Edits { known_txid, ..self.empty }).await
         {
             eprintln!("Warning: the cluster was not told of the edit {known_txid}: {error:#}");

@@ -13,8 +13,16 @@ use super::hdfs_access::HdfsAccess;
 use super::journal::{self, Follower};
 use crate::cluster_client::ClusterClient;
 
-/// Sends all edits that the JournalNodes have acknowledged, and returns the txid for the seal.
-/// `None`: the NameNode is gone, or its local directories are certain to contain all its edits.
+/// It is empty if the local directories are certain to contain all edits of the NameNode.
+#[derive(Default)]
+pub(super) struct Proof {
+    /// The txid for the seal. A NameNode that is gone has none.
+    pub txid: Option<u64>,
+    /// The URI of the JournalNodes that were read.
+    pub journal: Option<String>,
+}
+
+/// Sends all edits that the JournalNodes have acknowledged.
 ///
 /// The caller holds the locks of the directories, so that the NameNode cannot write meanwhile.
 pub(super) async fn prove(
@@ -25,7 +33,7 @@ pub(super) async fn prove(
     own: &Directories,
     access: &HdfsAccess,
     is_gone: bool,
-) -> anyhow::Result<Option<u64>> {
+) -> anyhow::Result<Proof> {
     let is_required = own.edits.iter().any(|local| own.required_edits.contains(local));
     let configuration = configuration.of(nameservice, namenode);
     let Some(address) = journal::configured(&configuration)? else {
@@ -34,7 +42,7 @@ pub(super) async fn prove(
             "the local directories of this NameNode may lack its last edits. Add one of them to \
              dfs.namenode.edits.dir.required, and run the NameNode with that setting first"
         );
-        return Ok(None);
+        return Ok(Proof::default());
     };
     let send = async {
         let follower = Follower::open(cluster, address, &configuration, access).await?;
@@ -42,13 +50,14 @@ pub(super) async fn prove(
         let last = if before.is_following { follower.send_until(None).await? } else { before.txid };
         anyhow::Ok(txid_of_seal(&before.seals, namenode.name(), last))
     };
+    let journal = journal::configured_uri(&configuration)?;
     match send.await {
         // A NameNode that is gone has no directory to rely on.
         Err(error) if is_required && !is_gone => {
             eprintln!("Relying on dfs.namenode.edits.dir.required: {error:#}");
-            Ok(None)
+            Ok(Proof::default())
         }
-        sent => sent.map(|txid| (!is_gone).then_some(txid)).context(
+        sent => sent.map(|txid| Proof { txid: (!is_gone).then_some(txid), journal }).context(
             "the NameNode was not sealed, because the cluster may lack edits of the JournalNodes",
         ),
     }

@@ -149,9 +149,9 @@ impl Chosen {
         Ok(())
     }
 
-    fn request(&self, txid: Option<u64>, leader: &Status) -> SealRequest {
-        // Older servers reject the field.
-        let knows_ranger = leader.supported_formats.newest.has(POLICIES);
+    fn request(&self, txid: Option<u64>, journal: Option<String>, leader: &Status) -> SealRequest {
+        // Older servers reject the last two fields.
+        let knows_fields = leader.supported_formats.newest.has(POLICIES);
         let configured = self
             .nameservice
             .namenodes
@@ -161,7 +161,8 @@ impl Chosen {
             name_node: self.namenode.name().into(),
             txid,
             configured: configured.collect(),
-            has_ranger: knows_ranger && has_ranger(&self.configuration),
+            has_ranger: knows_fields && has_ranger(&self.configuration),
+            journal: journal.filter(|_| knows_fields),
         }
     }
 }
@@ -210,14 +211,14 @@ pub async fn seal(
         directories = chosen.lock(Some(&before))?;
     }
     let Chosen { configuration, nameservice, namenode, directories: own } = &chosen;
-    let mut txid =
+    let last_edits::Proof { mut txid, journal } =
         last_edits::prove(cluster, configuration, nameservice, namenode, own, access, is_gone)
             .await?;
     for (directory, _) in &directories {
         txid = txid.max(Some(last_txid(directory)?));
     }
     directories.iter().try_for_each(|(_, locked)| locked.seal(name))?;
-    let recorded = leader.seal(&chosen.request(txid, &status)).await;
+    let recorded = leader.seal(&chosen.request(txid, journal, &status)).await;
     recorded.context("the cluster has not recorded the seal; run the command again")?;
     let capture = follow::capture_of(&chosen.configuration)?;
     for (directory, _) in directories.iter().filter(|_| before.phase == MovePhase::Following) {

@@ -51,10 +51,8 @@ pub async fn run(
                 directory.root().display()
             );
         }
-        if hdfs.has_conf() {
-            let end = async { hdfs.read()?.report_end(cluster).await };
-            check_journal(end.await, status.txid + status.lag)?;
-        }
+        let end = hdfs.report_end(cluster, status.journal.as_deref()).await;
+        check_journal(end, status.txid + status.lag, status.journal.is_some())?;
     }
     leader.take_over(&TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, accept }).await?;
     output.confirm(
@@ -79,15 +77,20 @@ async fn check_none_runs(status: &MoveInStatus) -> anyhow::Result<()> {
     try_join_all(probes).await.map(drop)
 }
 
-/// `seal` has proved where the journal ends, so a host that cannot read it may still take over.
-fn check_journal(end: anyhow::Result<u64>, known_txid: u64) -> anyhow::Result<()> {
+/// Unless the journal `is_needed`, each seal rests on a directory that contains all edits of its
+/// NameNode.
+fn check_journal(end: anyhow::Result<u64>, known_txid: u64, is_needed: bool) -> anyhow::Result<()> {
     match end {
         Ok(end) => ensure!(
             end <= known_txid,
             "cannot take over: the JournalNodes have edits up to {end}, so a NameNode has run \
              after its seal. Seal every NameNode again"
         ),
-        Err(error) => eprintln!("Warning: the JournalNodes were not read again: {error:#}"),
+        Err(error) if is_needed => bail!(
+            "cannot take over: the JournalNodes must confirm the last edit. Keep them running, and \
+             run this command on the host and with the --conf and credentials of `seal`: {error:#}"
+        ),
+        Err(error) => eprintln!("Relying on the sealed directories, as `seal` did: {error:#}"),
     }
     Ok(())
 }
@@ -129,7 +132,9 @@ mod tests {
 
     #[test]
     fn an_edit_in_the_journal_that_no_seal_has_seen_prevents_the_takeover() {
-        check_journal(Ok(9), 9).unwrap();
-        assert!(check_journal(Ok(10), 9).unwrap_err().to_string().contains("after its seal"));
+        check_journal(Ok(9), 9, true).unwrap();
+        assert!(
+            check_journal(Ok(10), 9, false).unwrap_err().to_string().contains("after its seal")
+        );
     }
 }
