@@ -136,7 +136,7 @@ fn status_with(
     let now_ms = server.clock().time(time_ms);
     let counts = server.datanodes().move_counts();
     let obstacles = record.obstacles(&facts, Accepted::default());
-    let keys = zones::without_keys(&server.key_problems().lock());
+    let keys = zones::without_keys(&server.present_key_problems());
     let of_zones = keys.into_iter().chain(reencryptions).collect();
     let present = Present::observe(server, node, (&record, &facts), of_zones, &BTreeSet::new())?;
     Ok(Some(MoveInStatus {

@@ -33,7 +33,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
             .node()
             .is_some_and(|node| node.passive().contains(Restriction::AwaitingImport)),
         client_access: Some(client_access(server.config())),
-        key_problems: server.key_problems().lock().clone(),
+        key_problems: server.present_key_problems(),
         failing_schedules: server.failing_schedules().lock().clone(),
         exceeded_limits: server.exceeded_limits().lock().clone(),
         move_in,

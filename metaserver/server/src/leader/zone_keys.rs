@@ -31,6 +31,7 @@ impl Duty for KeyCheck {
         let mut due = server.keys_of_zones().await?;
         // With very many zones, listing them takes a hundredth of the time.
         let pause = (start.elapsed() * 100).clamp(PAUSE, INTERVAL);
+        let settings = server.node().and_then(|node| node.frontend_settings());
         let former = std::mem::replace(&mut self.kms, server.kms().ok());
         let same = former.filter(|kms| self.kms.as_ref().is_some_and(|now| Arc::ptr_eq(kms, now)));
         self.worked.retain(|name, at| {
@@ -44,6 +45,7 @@ impl Duty for KeyCheck {
             tracing::warn!(cause = problem.cause, "an encryption zone gets no key");
         }
         *known = checked.problems;
+        server.set_keys_checked_with(settings);
         Ok(pause)
     }
 

@@ -22,6 +22,8 @@ pub(super) struct ZoneKeys {
     /// With the settings that it was made for.
     kms: Mutex<Option<(Arc<Settings>, Arc<Kms>)>>,
     problems: Mutex<Vec<KeyProblem>>,
+    /// The settings at the start of the check that has found them.
+    checked_with: Mutex<Option<Arc<Settings>>>,
 }
 
 fn have_same_kms(one: &Settings, other: &Settings) -> bool {
@@ -47,6 +49,25 @@ impl ServerState {
     /// What the last check of the keys has found, while this server leads.
     pub(crate) fn key_problems(&self) -> &Mutex<Vec<KeyProblem>> {
         &self.zone_keys.problems
+    }
+
+    pub(crate) fn set_keys_checked_with(&self, settings: Option<Arc<Settings>>) {
+        *self.zone_keys.checked_with.lock() = settings;
+    }
+
+    /// Like [`Self::key_problems`], without causes that are about former settings of the KMS.
+    pub(crate) fn present_key_problems(&self) -> Vec<KeyProblem> {
+        let then = self.zone_keys.checked_with.lock().clone();
+        let now = self.node().and_then(|node| node.frontend_settings());
+        let mut problems = self.key_problems().lock().clone();
+        if then.zip(now).is_some_and(|(then, now)| !have_same_kms(&then, &now)) {
+            for problem in &mut problems {
+                problem.cause = "the settings of the KMS have changed, and the leader has not \
+                                 tried the new ones yet"
+                    .into();
+            }
+        }
+        problems
     }
 
     /// Asks the KMS now for a wrapped key of each zone. An empty result means that all got one.
