@@ -49,6 +49,13 @@ pub struct Options {
     hdfs: HdfsOptions,
 }
 
+impl Options {
+    /// Follows the source that the configuration names, until the takeover.
+    pub(super) fn lasting(hdfs: HdfsOptions) -> Self {
+        Self { source: None, once: false, hdfs }
+    }
+}
+
 #[derive(Args, Debug)]
 pub struct HdfsOptions {
     /// Directory with the core-site.xml and hdfs-site.xml of the NameNodes.

@@ -48,6 +48,7 @@ pub struct Options {
 pub async fn run(
     cluster: &ClusterClient,
     options: Options,
+    will_follow: bool,
     output: Output,
 ) -> anyhow::Result<String> {
     let directory = NameDirectory::open(&options.directory)?;
@@ -86,7 +87,8 @@ pub async fn run(
         tokio::task::spawn_blocking(move || convert(&directory, &image, format, &scratch, &shown));
     let (export, summary) = progress.during(work).await??;
     progress.during(send(cluster, Arc::new(export), later.as_ref(), &progress)).await?;
-    output.confirm(describe(summary))
+    let advice = if will_follow { "" } else { "Continue with `metactl move-in follow`.\n" };
+    output.confirm(describe(summary) + advice)
 }
 
 fn is_unformed(servers: &[ServerReport]) -> bool {
@@ -263,8 +265,7 @@ fn describe(summary: Summary) -> String {
         format!("{directories} {noun}, {}", counted(files, "file"))
     };
     let mut text = format!(
-        "Imported the image with {} and {}, up to edit {txid}. Continue with `metactl move-in \
-         follow`.\n",
+        "Imported the image with {} and {}, up to edit {txid}.\n",
         inodes(stored_directories, stored_files),
         counted(summary.snapshots, "snapshot")
     );

@@ -36,7 +36,15 @@ pub enum Command {
     /// A damaged image or an obstacle leaves the cluster unchanged. After an interruption, the same
     /// command continues the import. In a cluster that follows, a later image of the same HDFS
     /// replaces the namespace.
-    Import(import::Options),
+    Import {
+        #[command(flatten)]
+        options: import::Options,
+        /// Then sends the edits of HDFS until the cluster takes over, as `follow` does.
+        #[arg(long, requires = "conf")]
+        follow: bool,
+        #[command(flatten)]
+        hdfs: follow::HdfsOptions,
+    },
     /// Loads the delegation tokens of HDFS, if the cluster lacks them.
     ///
     /// The import does this too. Run it after a following cluster was restored, because no backup
@@ -98,12 +106,16 @@ pub async fn run(
 ) -> anyhow::Result<String> {
     match command {
         Command::Check(args) => check::run(args, output).await,
-        Command::Import(options) => {
+        Command::Import { options, follow, hdfs } => {
             let (cluster, directory) = (connection.connect()?, options.directory.clone());
-            let imported = import::run(&cluster, options, output).await?;
+            let imported = import::run(&cluster, options, follow, output).await?;
             let advice = "the delegation tokens are not imported; repeat the command to continue";
             tokens::send(&cluster, &directory, false).await.context(advice)?;
-            Ok(imported)
+            if !follow {
+                return Ok(imported);
+            }
+            eprint!("{imported}");
+            output.confirm(follow::run(&cluster, follow::Options::lasting(hdfs)).await?)
         }
         Command::Tokens(options) => {
             output.confirm(tokens::run(&connection.connect()?, options).await?)
