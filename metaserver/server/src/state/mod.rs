@@ -15,7 +15,7 @@ pub(crate) mod peers;
 mod point_gate;
 pub(crate) mod security_problems;
 mod team_directories;
-mod zone_keys;
+pub(crate) mod zone_keys;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

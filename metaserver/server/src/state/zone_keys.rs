@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use futures::StreamExt as _;
-use futures::stream::FuturesUnordered;
+use futures::future::join_all;
 use metafs_frontend::zones::no_kms;
 use metafs_kms::{Error, Kms};
 use metafs_namespace::settings::kms_urls;
@@ -14,8 +13,8 @@ use parking_lot::Mutex;
 
 use super::ServerState;
 
-/// So many keys are checked at once. A check ends after so many problems.
-const AT_ONCE: usize = 8;
+/// So many keys are checked at once.
+pub(crate) const AT_ONCE: usize = 8;
 
 #[derive(Default)]
 pub(super) struct ZoneKeys {
@@ -72,7 +71,13 @@ impl ServerState {
 
     /// Asks the KMS now for a wrapped key of each zone. An empty result means that all got one.
     pub async fn check_zone_keys(&self) -> Result<Vec<KeyProblem>, Failure> {
-        Ok(self.check_keys(self.keys_of_zones().await?).await.problems)
+        for names in Vec::from_iter(self.keys_of_zones().await?).chunks(AT_ONCE) {
+            let problems = worst(self.check_keys(names).await.iter().flatten());
+            if !problems.is_empty() {
+                return Ok(problems);
+            }
+        }
+        Ok(Vec::new())
     }
 
     /// The names of the keys that live zones use.
@@ -87,41 +92,23 @@ impl ServerState {
         Ok(names)
     }
 
-    pub(crate) async fn check_keys(&self, mut names: BTreeSet<String>) -> Checked {
-        let (mut checked, mut running) = (Checked::default(), FuturesUnordered::new());
-        while checked.problems.len() < AT_ONCE {
-            while running.len() < AT_ONCE
-                && let Some(name) = names.pop_first()
-            {
-                running.push(self.check_key(name));
-            }
-            match running.next().await {
-                Some(Ok(name)) => checked.working.push(name),
-                Some(Err(problem)) => checked.problems.push(problem),
-                None => break,
-            }
-        }
-        checked.problems.sort();
-        checked.problems.dedup();
-        checked
+    /// Returns the problem of each key, in the order of `names`.
+    pub(crate) async fn check_keys(&self, names: &[String]) -> Vec<Option<KeyProblem>> {
+        join_all(names.iter().map(|name| self.check_key(name))).await
     }
 
-    async fn check_key(&self, name: String) -> Result<String, KeyProblem> {
-        let kms =
-            self.kms().map_err(|error| KeyProblem { is_missing: false, cause: error.message })?;
-        match kms.check(&name).await {
-            Ok(_) => Ok(name),
-            Err(error) => {
-                let is_missing = matches!(error, Error::UnknownKey(_));
-                Err(KeyProblem { is_missing, cause: error.to_string() })
-            }
-        }
+    async fn check_key(&self, name: &str) -> Option<KeyProblem> {
+        let error = match self.kms() {
+            Ok(kms) => kms.check(name).await.err()?,
+            Err(error) => return Some(KeyProblem { is_missing: false, cause: error.message }),
+        };
+        let is_missing = matches!(error, Error::UnknownKey(_));
+        Some(KeyProblem { is_missing, cause: error.to_string() })
     }
 }
 
-#[derive(Default)]
-pub(crate) struct Checked {
-    /// The names of the keys for which the KMS has sent a wrapped key.
-    pub working: Vec<String>,
-    pub problems: Vec<KeyProblem>,
+/// The few problems that are reported. Missing keys come first.
+pub(crate) fn worst<'p>(all: impl Iterator<Item = &'p KeyProblem>) -> Vec<KeyProblem> {
+    let sorted = BTreeSet::from_iter(all.map(|problem| (!problem.is_missing, problem)));
+    sorted.into_iter().take(AT_ONCE).map(|(_, problem)| problem.clone()).collect()
 }
