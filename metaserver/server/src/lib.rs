@@ -32,3 +32,4 @@ pub mod state;
 pub mod system;
 pub mod telemetry;
 pub mod worker;
+mod zone_order;

@@ -27,6 +27,7 @@ use metafs_store::{CacheSizes, SnapshotRows, Store, StoreMetrics, convert_old_lo
 use prometheus_client::registry::Registry;
 
 use crate::damage::remains::Remains;
+use crate::zone_order::{Intent, ZoneOrder};
 
 /// The log index of an applied command, and the reply of the namespace.
 pub type Applied = metafs_consensus::Applied<CommandResult>;
@@ -36,6 +37,7 @@ pub struct Replica {
     node: Arc<Node>,
     store: Arc<Store>,
     fatal: Fatal,
+    zone_order: ZoneOrder,
     /// Is told of the threads that may wait for the disk.
     pub(crate) load: OnceLock<Arc<Load>>,
 }
@@ -72,7 +74,13 @@ impl Replica {
         let fatal = volume.fatal.clone();
         let node = Node::start(config, volume, store.clone()).await?;
         store.start_warming();
-        Ok(Arc::new(Self { node, store, fatal, load: OnceLock::new() }))
+        Ok(Arc::new(Self {
+            node,
+            store,
+            fatal,
+            zone_order: ZoneOrder::default(),
+            load: OnceLock::new(),
+        }))
     }
 
     /// Replicates a command and waits until it is applied.
@@ -81,6 +89,7 @@ impl Replica {
     pub fn propose(&self, command: Command) -> impl Future<Output = Result<Applied, ProposeError>> {
         let missing = command.needs().filter(|feature| !self.format().has(*feature));
         let is_unreadable = self.needs_damaged_rows(&command);
+        let intent = Intent::of(&command.op);
         let bytes = encode(command);
         let rejected = |error| Ok(Applied { index: self.applied_index(), reply: Err(error) });
         async move {
@@ -96,9 +105,19 @@ impl Replica {
                     return rejected(error.into());
                 }
             }
-            let applied = match bytes {
-                Ok(bytes) => self.node.propose(bytes).await?,
-                Err(error) => return rejected(error),
+            let proposed = match (bytes, intent) {
+                (Ok(bytes), None) => Ok(self.node.propose(bytes).await?),
+                (Ok(bytes), Some(intent)) => {
+                    Box::pin(self.zone_order.propose(self, *intent, bytes)).await?
+                }
+                (Err(error), _) => Err(error),
+            };
+            let applied = match proposed {
+                Ok(applied) => applied,
+                Err(error) => {
+                    metafs_frontend::deciding_policy::note(None, Some(&error));
+                    return rejected(error);
+                }
             };
             let policy = metafs_store::reply::allowing_policy(&applied.reply);
             let reply = metafs_store::reply::unpack(applied.reply).ok_or_else(|| {

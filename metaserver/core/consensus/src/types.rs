@@ -67,6 +67,8 @@ openraft::declare_raft_types!(
 
 /// Identifies a log entry: its index, and the term and node id of the leader that created it.
 pub type LogId = alias::LogIdOf<TypeConfig>;
+/// A term, with the node id of its leader.
+pub type Leadership = alias::CommittedLeaderIdOf<TypeConfig>;
 /// A vote: the term, the candidate, and whether a quorum has granted it.
 pub type Vote = alias::VoteOf<TypeConfig>;
 pub type Entry = alias::EntryOf<TypeConfig>;

@@ -168,9 +168,17 @@ impl MemoryBackend {
     /// # Errors
     /// The error of the namespace.
     pub fn apply(&self, op: Op) -> Result<Reply, FsError> {
-        if let Op::Client(_, mutation) | Op::AtMostOnce(_, _, mutation) = &op
+        if let Op::Client(caller, mutation) | Op::AtMostOnce(_, caller, mutation) = &op
+            && let Some(write) = metafs_frontend::zones::InlineWrite::of(caller, mutation)
             && let Mutation::PutFile { content, .. } | Mutation::Complete { content, .. } = mutation
         {
+            let rows = self.rows.read();
+            let view = View::new(&*rows as &dyn Rows).map_err(storage_error)?;
+            if view.has_zones().map_err(storage_error)?
+                && let Err(Failure::Fs(error)) = write.check(&view)
+            {
+                return Err(error);
+            }
             self.proposed_content.fetch_add(content.len() as u64, Ordering::SeqCst);
         }
         let time_ms = self.time_ms();

@@ -103,10 +103,7 @@ impl NewFile {
         let Self { path, options, start } = self;
         let mutation = match start {
             Start::Open { holder, host } => Mutation::Create { path, options, holder, host, key },
-            Start::Closed { content } => {
-                zones::check_inline(backend, caller, &path).await?;
-                Mutation::PutFile { path, options, content }
-            }
+            Start::Closed { content } => Mutation::PutFile { path, options, content },
         };
         let reply = match route {
             Route::Direct(call) => {

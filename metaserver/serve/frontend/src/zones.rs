@@ -3,11 +3,10 @@
 //! The servers never see the key of a file unwrapped. So they can neither write nor read its content.
 
 use metafs_kms::{Error, WrappedKey};
-use metafs_namespace::features::ZONES;
 use metafs_namespace::zones::{self, FileKey, NewKey, ZoneKey};
-use metafs_namespace::{Caller, ErrorKind, Failure, FsError};
+use metafs_namespace::{Caller, ErrorKind, Failure, FsError, Mutation};
 
-use crate::backend::{Backend, CommittedView, Freshness};
+use crate::backend::{Backend, CommittedView};
 
 pub fn no_kms() -> FsError {
     let message = "An encryption zone gets no key, since no key provider is available: the \
@@ -77,19 +76,31 @@ pub fn is_in_zone(view: &CommittedView<'_>, caller: &Caller, path: &str) -> Resu
     }
 }
 
-/// Call it just before content for `path` is proposed, because the log keeps rejected commands too.
-///
-/// # Errors
-/// Io in a zone; as [`is_in_zone`].
-pub async fn check_inline(
-    backend: &dyn Backend,
-    caller: &Caller,
-    path: &str,
-) -> Result<(), FsError> {
-    if backend.format().has(ZONES)
-        && backend.query(Freshness::Relayed, |view| is_in_zone(view, caller, path)).await?
-    {
-        return Err(zones::no_inline_content(path));
+/// A mutation with content. A backend checks it before it gets into the log, which keeps rejected
+/// commands too.
+pub struct InlineWrite {
+    caller: Caller,
+    path: String,
+}
+
+impl InlineWrite {
+    pub fn of(caller: &Caller, mutation: &Mutation) -> Option<Self> {
+        let path = match mutation {
+            Mutation::PutFile { path, content, .. } if !content.is_empty() => path.clone(),
+            Mutation::Complete { inode, content, .. } if !content.is_empty() => {
+                format!("/.reserved/.inodes/{inode}")
+            }
+            _ => return None,
+        };
+        Some(Self { caller: caller.clone(), path })
     }
-    Ok(())
+
+    /// # Errors
+    /// Io in a zone; as [`is_in_zone`].
+    pub fn check(&self, view: &CommittedView<'_>) -> Result<(), Failure> {
+        if is_in_zone(view, &self.caller, &self.path)? {
+            return Err(zones::no_inline_content(&self.path).into());
+        }
+        Ok(())
+    }
 }

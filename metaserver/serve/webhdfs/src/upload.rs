@@ -21,7 +21,6 @@ use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use metafs_frontend::new_file::{NewFile, Route, Start};
-use metafs_frontend::zones;
 use metafs_namespace::command::CreateOptions;
 use metafs_namespace::reply::FileStatus;
 use metafs_namespace::zones::no_inline_content;
@@ -192,9 +191,6 @@ impl Upload {
         }
         let max_len = u64::from(self.settings.inline_limit).saturating_sub(opened.length);
         let content = self.read_content(max_len, Some(holder)).await?;
-        // A raw copy can have made a zone above the file meanwhile.
-        let by_id = format!("/.reserved/.inodes/{inode}");
-        zones::check_inline(&*self.server.backend, &self.caller, &by_id).await?;
         self.mutate(Mutation::Complete { path, inode, holder: holder.into(), content }).await?;
         Ok(())
     }

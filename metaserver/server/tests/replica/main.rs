@@ -11,3 +11,4 @@ mod log_size;
 mod read_ahead;
 mod snapshot;
 mod subject;
+mod zones;

@@ -13,7 +13,7 @@ use super::batching::{extend_batch, next_batch};
 use crate::fatal::Fatal;
 use crate::log::LogStore;
 use crate::machine::adapter::Raft;
-use crate::types::{CommandBytes, Peer, Reply, TypeConfig};
+use crate::types::{CommandBytes, Leadership, Peer, Reply, TypeConfig};
 
 /// Maximum size of an encoded command in bytes. An append request with it must fit into a frame.
 pub const MAX_COMMAND: usize = 16 << 20;
@@ -91,15 +91,16 @@ fn forward_error(own: u64, forward: ForwardToLeader<TypeConfig>) -> ProposeError
     }
 }
 
-/// An encoded command, and the receiver of its result.
-pub(super) type Proposal = (Vec<u8>, ProgressResponder<TypeConfig, ClientWriteResult<TypeConfig>>);
+/// An encoded command, the only leadership that may log it, and the receiver of its result.
+pub(super) type Proposal =
+    (Vec<u8>, Option<Leadership>, ProgressResponder<TypeConfig, ClientWriteResult<TypeConfig>>);
 
 /// Copies the small commands of a batch into one buffer.
 ///
 /// The log keeps them in memory for long. With an allocation each, they would later be freed one by
 /// one, and new allocations would get memory that the CPU no longer has in its cache.
 fn join_small(batch: &[Proposal]) -> Bytes {
-    let small = || batch.iter().map(|(command, _)| command).filter(|c| c.len() <= MAX_JOINED);
+    let small = || batch.iter().map(|(command, ..)| command).filter(|c| c.len() <= MAX_JOINED);
     let mut joined = Vec::with_capacity(small().map(Vec::len).sum());
     small().for_each(|command| joined.extend_from_slice(command));
     joined.into()
@@ -134,21 +135,60 @@ pub(super) async fn run(
             extend_batch(&mut queue, &mut batch).await;
         }
         let mut joined = join_small(&batch);
-        for (command, responder) in batch.drain(..) {
+        for (command, leadership, responder) in batch.drain(..) {
             let command = match command.len() {
                 ..=MAX_JOINED => joined.split_to(command.len()),
                 _ => command.into_boxed_slice().into(),
             };
-            if let Err(error) = raft.client_write_ff(CommandBytes(command), Some(responder)).await {
+            let command = CommandBytes(command);
+            let sent = match leadership {
+                None => raft.client_write_ff(command, Some(responder)).await,
+                Some(only) => raft.write(command).with_leader(only).responder(responder).await,
+            };
+            if let Err(error) = sent {
                 return fatal.raft_has_stopped(error.to_string()).await;
             }
         }
     }
 }
 
+/// Keeps a value until a future has ended, even if its owner stops waiting.
+struct Holding<F: Future + Send + 'static, T: Send + 'static>(Option<(F, T)>);
+
+impl<F: Future + Send + 'static, T: Send + 'static> Drop for Holding<F, T> {
+    fn drop(&mut self) {
+        if let Some((future, held)) = self.0.take()
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
+            runtime.spawn(async move {
+                future.await;
+                drop(held);
+            });
+        }
+    }
+}
+
 impl Node {
+    /// The leadership that has created the last applied entry.
+    pub fn applied_leadership(&self) -> Option<Leadership> {
+        self.machine.last_applied().map(|applied| applied.leader_id)
+    }
+
     /// Replicates a command of at most [`MAX_COMMAND`] bytes, and waits until it is applied.
-    pub async fn propose(&self, bytes: Vec<u8>) -> Result<Applied, ProposeError> {
+    pub fn propose(&self, bytes: Vec<u8>) -> impl Future<Output = Result<Applied, ProposeError>> {
+        self.propose_with(bytes, None, ())
+    }
+
+    /// Like [`Self::propose`]. With a `leadership`, the command gets into the log only while that lasts.
+    ///
+    /// `held` is dropped once the command is applied, refused, or left to the next leader. That is so
+    /// even if this call is cancelled or times out.
+    pub async fn propose_with(
+        &self,
+        bytes: Vec<u8>,
+        leadership: Option<Leadership>,
+        held: impl Send + 'static,
+    ) -> Result<Applied, ProposeError> {
         self.ensure_serving()?;
         let units = (bytes.len() / IN_FLIGHT_UNIT + 1) as u32;
         let reason = || self.fatal_reason().unwrap_or_else(|| "shutting down".into());
@@ -165,9 +205,15 @@ impl Node {
                     .map_err(|_| stopped())?
             }
         };
-        let (responder, mut written) = ProgressResponder::complete_only();
-        self.proposals.send((bytes, responder)).map_err(|_| stopped())?;
-        match tokio::time::timeout(self.write_timeout(), &mut written).await {
+        let (responder, written) = ProgressResponder::complete_only();
+        self.proposals.send((bytes, leadership, responder)).map_err(|_| stopped())?;
+        let mut in_flight = Holding(None);
+        let (written, _) = in_flight.0.insert((written, (permit, held)));
+        let result = tokio::time::timeout(self.write_timeout(), written).await;
+        if result.is_ok() {
+            in_flight.0 = None;
+        }
+        match result {
             Ok(Ok(Ok(response))) => match response.data {
                 Some(reply) => Ok(Applied { index: response.log_id.index, reply }),
                 None => {
@@ -182,17 +228,10 @@ impl Node {
                 "this server stopped before the operation was applied: {}",
                 reason()
             ))),
-            Err(_) => {
-                // The command is still in flight, so it keeps its permit.
-                tokio::spawn(async move {
-                    let _ = written.await;
-                    drop(permit);
-                });
-                Err(ProposeError::OutcomeUnknown(format!(
-                    "not committed and applied within {:?}",
-                    self.write_timeout()
-                )))
-            }
+            Err(_) => Err(ProposeError::OutcomeUnknown(format!(
+                "not committed and applied within {:?}",
+                self.write_timeout()
+            ))),
         }
     }
 

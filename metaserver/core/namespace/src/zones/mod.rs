@@ -7,7 +7,7 @@
 //! A query by path returns inodes, statuses and blocks with their [`Encryption`]. One by inode id,
 //! such as [`crate::View::inode_blocks`], does not: its caller takes that from the status.
 //!
-//! The log keeps rejected commands. So a frontend calls [`crate::View::zone_for_write`] before it
+//! The log keeps rejected commands. So the leader calls [`crate::View::zone_for_write`] before it
 //! proposes inline content.
 
 mod ops;
