@@ -10,6 +10,7 @@ use metafs_format::{Form, Format};
 use super::kinds::{Kind, Scope};
 use crate::blocks::FileBlock;
 use crate::error::RowsError;
+use crate::features::FULL_CHARGES;
 use crate::inode::{Dentry, Inode};
 use crate::snapshots::Snapshot;
 use crate::snapshots::keys::{self as snapshot_keys, Section as Part};
@@ -170,6 +171,7 @@ pub(super) fn snapshot(row: &Input<'_>) -> Decoded {
         (Some(Part::ById), 20) => by_name::<Snapshot>(row),
         (Some(Part::ByName), 17..) => by_name::<u32>(row),
         (Some(Part::Deleted), 16) => by_name::<Merge>(row),
+        (Some(Part::Strays), 29..) if row.format.has(FULL_CHARGES) => by_name::<i64>(row),
         (Some(Part::Lost), 24) => {
             let Lost { held, counted } = row.form()?.unwrap_or_default();
             let is_plausible = held.is_plausible() && counted.is_plausible();

@@ -44,7 +44,7 @@ pub(crate) struct Counters {
     pub next_id: u32,
     /// No snapshot has a higher horizon.
     pub horizon: u64,
-    /// Deleted snapshots that still have rows.
+    /// Deleted snapshots that still have rows, and stray versions that wait for the merge.
     pub merging: u32,
 }
 

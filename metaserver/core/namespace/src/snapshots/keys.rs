@@ -18,11 +18,13 @@ pub(crate) enum Section {
     Deleted = 3,
     /// (id, inode) -> [`super::saved::Lost`].
     Lost = 4,
+    /// (root, id, row) -> the space that the root is charged for this stray version.
+    Strays = 5,
 }
 
 impl Section {
     pub fn of(key: &[u8]) -> Option<Self> {
-        let all = [Self::Roots, Self::ById, Self::ByName, Self::Deleted, Self::Lost];
+        let all = [Self::Roots, Self::ById, Self::ByName, Self::Deleted, Self::Lost, Self::Strays];
         all.into_iter().find(|section| key.starts_with(&section.prefix()))
     }
 
@@ -45,6 +47,17 @@ pub(crate) fn by_name(root: u64, name: &[u8]) -> Vec<u8> {
 
 pub(crate) fn lost(snapshot: u32, inode: u64) -> Vec<u8> {
     [&Section::Lost.key(snapshot)[..], &inode.to_be_bytes()].concat()
+}
+
+pub(crate) fn stray(SnapshotRef { root, id }: SnapshotRef, row: &[u8]) -> Vec<u8> {
+    [&Section::Strays.key(root)[..], &id.to_be_bytes(), row].concat()
+}
+
+/// The snapshot and the row in a key of [`stray`].
+pub(crate) fn stray_parts(key: &[u8]) -> Option<(SnapshotRef, &[u8])> {
+    let (root, rest) = key.get(9..)?.split_first_chunk()?;
+    let (id, row) = rest.split_first_chunk()?;
+    Some((SnapshotRef { root: u64::from_be_bytes(*root), id: u32::from_be_bytes(*id) }, row))
 }
 
 /// The inode that a row belongs to; `None` for the rows that snapshots do not contain.

@@ -170,7 +170,7 @@ pub struct SnapshotCounts {
     /// Directories that allow snapshots.
     pub directories: u64,
     pub snapshots: u32,
-    /// Deleted snapshots that still have rows.
+    /// Deleted snapshots that still have rows, and stray versions that wait for the merge.
     pub merging: u32,
     /// What only snapshots keep.
     pub kept: Usage,

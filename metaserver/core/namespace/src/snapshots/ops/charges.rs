@@ -124,14 +124,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let Some((data, file)) = saved.data(row)?.zip(inode_of(row)) else { return Ok(()) };
         let [before, now] = [before, saved.fate].map(|fate| given_up(saved, data.length, fate));
         let all = now.plus(before.negated());
-        let (mut held, mut owner) = (appended(saved, data.length, saved.fate), file);
+        let held = appended(saved, data.length, saved.fate);
         if now != before
             && self.state.format.has(FULL_CHARGES)
             && !self.snapshot_has(&mut ledger.walks, snapshot, file)?
         {
             // The file was outside the root at that time, but the snapshot keeps these bytes.
             let space = all.space.saturating_add(held.all.space).max(0);
-            (held, owner) = (Held { all: Delta { space, ..Delta::NONE }, cut: 0 }, snapshot.root);
+            return self.charge_stray(ledger, snapshot, row, space);
         } else if now != before
             && !matches!(saved.fate, Fate::Deleted(_) | Fate::Abandoned { .. })
             && let Some(chain) = self.chain_in(&mut ledger.walks, snapshot, file, true)?
@@ -140,6 +140,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let amount = Lost { held: Held { all, cut: all.space }, counted: all };
             self.charge(ledger, snapshot, &chain, amount)?;
         }
+        self.charge_unshown(ledger, snapshot, file, held)
+    }
+
+    /// Charges bytes that a snapshot keeps but does not show, to `owner` and all above it.
+    pub(super) fn charge_unshown(
+        &mut self,
+        ledger: &mut Ledger,
+        snapshot: SnapshotRef,
+        owner: u64,
+        held: Held,
+    ) -> Result<(), RowsError> {
         if held != Held::default()
             && let Some(chain) = self.chain_in(&mut ledger.walks, snapshot, owner, false)?
         {

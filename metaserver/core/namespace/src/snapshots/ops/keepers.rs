@@ -22,7 +22,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Finds the newest snapshot, from the id `from` up to `newest`, that has the file of `row` or
     /// a version of that row. `None`: no snapshot needs the row.
     ///
-    /// `newest` is always safe. It is the answer for rows without bytes, and after a long search.
+    /// A later snapshot is always safe. So `newest` is the answer for rows without bytes, and a long
+    /// search ends where it is. The merge then continues it; see [`super::strays`].
     pub(super) fn keeper(
         &mut self,
         walks: &mut Walks,
@@ -44,7 +45,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 _ => return Ok(None),
             }
         }
-        Ok(Some(newest))
+        Ok(Some(at))
     }
 
     /// The snapshots from this id up to `at` read the same version of a row.

@@ -21,15 +21,15 @@ use crate::snapshots::saved::{Fate, Merge, Saved};
 use crate::snapshots::{Snapshot, SnapshotRef};
 
 /// A step ends when its charges have passed so many directories.
-const MAX_LEVELS: usize = 16_384;
+pub(super) const MAX_LEVELS: usize = 16_384;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
-    /// Continues with the oldest deleted snapshot.
+    /// Continues with the oldest deleted snapshot, or else with [`super::strays`].
     pub(crate) fn merge_snapshots(&mut self, max_rows: u32) -> Result<Reply, Failure> {
         // Nothing that a snapshot shows changes here.
         self.save_for_snapshots()?;
         let Some((key, value)) = self.first_row(&Section::Deleted.prefix(), &[])? else {
-            return Ok(Reply::Progress { done: 0, more: false });
+            return Ok(self.merge_strays(max_rows.max(1))?);
         };
         let mut merge: Merge = keys::decode(&key, &value)?;
         let root = merge.root;
@@ -77,13 +77,18 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if previous.is_none() {
             self.resume_deletions(root)?;
         }
-        let merging = self.snapshot_counters()?.merging.saturating_sub(1);
-        self.edit_fields(ROOT, |fields| fields.counters.merging = merging)?;
-        Ok(Reply::Progress { done: done as u32 + 1, more: merging > 0 })
+        self.count_merges(-1)?;
+        Ok(Reply::Progress { done: done as u32 + 1, more: self.snapshot_counters()?.merging > 0 })
+    }
+
+    pub(super) fn count_merges(&mut self, change: i32) -> Result<(), RowsError> {
+        self.edit_fields(ROOT, |fields| {
+            fields.counters.merging = fields.counters.merging.saturating_add_signed(change);
+        })
     }
 
     /// Passes on or drops the version that the key `index` stands for. Returns its bytes.
-    fn merge_row(
+    pub(super) fn merge_row(
         &mut self,
         ledger: &mut Ledger,
         deleted: SnapshotRef,

@@ -12,6 +12,7 @@ mod keepers;
 mod merge;
 mod ordered;
 mod save;
+mod strays;
 
 use std::sync::Arc;
 
@@ -281,9 +282,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let merge = keys::encode(&Merge { root, last: Default::default(), refunded: 0 })?;
         self.overlay.set_raw(&Section::Deleted.key(id), Some(merge))?;
-        Ok(self.edit_fields(ROOT, |Fields { counters, .. }| {
-            counters.merging = counters.merging.saturating_add(1);
-        })?)
+        Ok(self.count_merges(1)?)
     }
 
     /// Counts a new or deleted snapshot of the last inode in `chain`.

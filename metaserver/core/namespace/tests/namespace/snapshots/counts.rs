@@ -279,31 +279,37 @@ fn a_snapshot_that_lacks_a_file_keeps_none_of_its_bytes() {
 }
 
 #[test]
-fn after_many_absences_a_block_counts_while_a_snapshot_keeps_it_that_lacks_its_file() {
-    let mut fs = with_root_at(Format::V6);
-    let block = write(&mut fs, "/r/u/d/f", 100);
-    fs.must(create_snapshot("/r", "with"));
-    (0..9).for_each(|name| leave_and_return(&mut fs, name..name + 1));
-    fs.must(delete("/r/u/d/f", false));
-    fs.must(delete_snapshot("/r", "with"));
-    let found = |fs: &Fs| (fs.view().block_by_id(block.id).unwrap().is_some(), summary(fs)[2]);
-    assert_eq!(found(&fs), (true, 100));
-    fs.must(delete_snapshot("/r", "8"));
-    assert_eq!(found(&fs), (false, 0));
-}
+fn after_any_number_of_absences_a_directory_counts_what_is_kept_of_its_files() {
+    for (absences, deletes_between) in [(9, false), (10, false), (30, false), (30, true)] {
+        let mut fs = with_root_at(Format::V6);
+        let block = write(&mut fs, "/r/u/d/f", 100);
+        fs.must(put("/r/u/d/inline", "more bytes than the other fields of a row have"));
+        let (space, shown) = (counts(&fs, "/r/u")[3] + 50, copy::copy(&fs, "/r/u/d"));
+        fs.must(create_snapshot("/r", "with"));
+        (0..absences).for_each(|name| leave_and_return(&mut fs, name..name + 1));
+        append(&mut fs, "/r/u/d/f", block, 150);
+        fs.must(delete("/r/u/d/f", false));
+        fs.must(delete("/r/u/d/inline", false));
+        assert!(counts(&fs, "/r")[3] >= space);
+        // An export has the searches that are under way.
+        let mut imported = Fs::formed(Some(Format::V6), fs.settings.clone());
+        imported.now = fs.now;
+        imported.import(&fs);
+        let mut fs = imported;
+        for name in (15..25).filter(|_| deletes_between) {
+            fs.must(delete_snapshot("/r", &name.to_string()));
+        }
+        merge(&mut fs);
+        assert_eq!([counts(&fs, "/r/u")[3], counts(&fs, "/r")[3]], [space; 2], "{absences}");
+        let kept = copy::copy(&fs, "/r/.snapshot/with/u/d");
+        assert_eq!(kept["inline"].content, shown["inline"].content);
+        assert!(fs.view().block_by_id(block.id).unwrap().is_some());
 
-#[test]
-fn after_many_absences_each_directory_counts_what_is_shown_and_the_root_all_that_is_kept() {
-    let mut fs = with_root_at(Format::V6);
-    let block = write(&mut fs, "/r/u/d/f", 100);
-    fs.must(create_snapshot("/r", "with"));
-    (0..9).for_each(|name| leave_and_return(&mut fs, name..name + 1));
-    append(&mut fs, "/r/u/d/f", block, 150);
-    fs.must(delete("/r/u/d/f", false));
-    assert!(counts(&fs, "/r/u")[3] >= 100 && counts(&fs, "/r")[3] >= 150);
-    fs.must(delete_snapshot("/r", "8"));
-    merge(&mut fs);
-    assert_eq!([counts(&fs, "/r/u")[3], counts(&fs, "/r")[3]], [150; 2]);
+        fs.must(delete_snapshot("/r", "with"));
+        merge(&mut fs);
+        assert!(fs.view().block_by_id(block.id).unwrap().is_none());
+        assert_eq!((saved_bytes(&fs), summary(&fs)[2]), (0, 0));
+    }
 }
 
 #[test]
