@@ -42,7 +42,9 @@ const fn web_access(unless: &'static str) -> Rule {
         code: "WebAccess",
         problem: "metafs ignores these keys. Its WebHDFS and web pages admit the users that its \
                   RPC port admits, and no others",
-        remedy: "Restrict the HTTP ports in the network, or put a gateway in front of them",
+        remedy: "Restrict the servers' HTTP ports (9870 and 9871, or those of spec.external) with \
+                 a firewall, or put a gateway in front of them. Admit the NameNodes if their \
+                 hdfs-site.xml lists the servers",
     }
 }
 
@@ -298,7 +300,8 @@ pub(super) const RULES: &[(&str, Rule)] = &[
             unless: "0.0.0.0 ::",
             code: "BindHost",
             problem: "The servers listen on all addresses of their hosts",
-            remedy: "Set listen.host in the configuration file of each server",
+            remedy: "Set listen.host in server.yaml to an IP address of each server. It applies to \
+                     all ports. On Kubernetes, restrict the ports of spec.external with a firewall",
         },
     ),
     (

@@ -74,7 +74,8 @@ impl Plan<'_> {
                     "TokenAlgorithm",
                     "metafs has only Hadoop's default algorithms for tokens: HmacSHA1 and \
                      DIGEST-MD5",
-                    "Remove the keys, and restart all of HDFS and its clients at once",
+                    "Remove the keys, and restart all of HDFS and its clients at once. Let jobs \
+                     finish first, because their delegation tokens become invalid",
                 );
                 self.findings.stop(finding.of([key]));
             }

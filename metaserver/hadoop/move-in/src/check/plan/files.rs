@@ -105,7 +105,9 @@ impl Plan<'_> {
             let finding = Finding::new(
                 "SettingInvalid",
                 "metafs rejects what Hadoop's keys translate to",
-                "Change the key of that field in a copy of the configuration, and check the copy",
+                "Change the key of that field in a copy of the configuration, and run `metactl \
+                 move-in check NAME_DIR --conf COPY`. With a NameNode's address, the check uses \
+                 that NameNode's values",
             );
             self.findings.stop(finding.of([error]));
         }

@@ -30,7 +30,9 @@ impl Plan<'_> {
                 Finding::new(
                     "HostProvider",
                     "metafs cannot run the Java class that admits and excludes DataNodes",
-                    "Write its hosts into host files, or use `metactl datanodes decommission`",
+                    "Write its hosts into host files, and name them in dataNodes.includeFile and \
+                     dataNodes.excludeFile of server.yaml. On Kubernetes, exclude hosts with \
+                     `metactl datanodes decommission`, and keep unknown ones out with a firewall",
                 )
                 .of([PROVIDER]),
             ),
@@ -61,7 +63,8 @@ impl Plan<'_> {
                 "Topology",
                 "The servers cannot run this script or class, so new DataNodes get the default rack",
                 "datanodes.sh has the racks of the DataNodes that the check knows. Assign later \
-                 ones with `metactl datanodes rack`",
+                 ones with `metactl datanodes rack RACK HOST`. Standalone servers can run a script \
+                 instead: set dataNodes.topologyScript in server.yaml",
             );
             self.findings.stop_unless_accepted(finding.of([key]));
         }
@@ -133,7 +136,9 @@ impl Plan<'_> {
             let finding = Finding::new(
                 "IncludeFile",
                 "HDFS admits only the listed DataNodes, and a MetadataCluster has no such list",
-                "Restrict the network or the principals of DataNodes, or use standalone servers",
+                "Use standalone servers. Or, with Kerberos, list the principal of each DataNode in \
+                 spec.security.kerberos.dataNodePrincipals, without `*`. A firewall keeps out only \
+                 hosts that are no clients either, because both use the same port",
             );
             self.findings.stop_unless_accepted(finding.of(["dfs.hosts"]));
         }

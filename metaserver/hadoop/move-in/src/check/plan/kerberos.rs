@@ -46,7 +46,8 @@ impl Plan<'_> {
                 format!(
                     "{key} is missing, and metafs admits only DataNodes whose principal it knows"
                 ),
-                "Set security.kerberos.dataNodePrincipals",
+                "Set security.kerberos.dataNodePrincipals in the written file, with `*` in place \
+                 of _HOST, as in [dn/*@EXAMPLE.COM]",
             )),
         }
         let key = "hadoop.security.auth_to_local";
@@ -119,9 +120,11 @@ impl Plan<'_> {
             Target::Kubernetes { krb5_conf: Some(text) } => {
                 set(&mut self.spec, "security.kerberos.krb5Conf", text.as_str());
                 format!(
-                    "Put it into the Secret {secret}. Clients replace _HOST by the external \
-                     name of a server, and pods by their own, so prefer one principal \
-                     without _HOST"
+                    "Put it into the Secret {secret}, under the key keytab. Clients replace _HOST \
+                     by the external name of a server, and pods by their own, so prefer one \
+                     principal without _HOST in spec.security.kerberos.principal. `hdfs groups` \
+                     then needs hadoop.security.service.user.name.key.pattern, such as \
+                     nn/*@EXAMPLE.COM"
                 )
             }
             Target::Kubernetes { krb5_conf: None } => {

@@ -42,9 +42,13 @@ impl Plan<'_> {
         let key = format!("{PREFIX}bind.users");
         if self.configuration.get(&key)?.is_some() {
             let problem = "metafs searches LDAP with only one account";
-            self.findings.stop_unless_accepted(
-                Finding::new("LdapAccounts", problem, "Set ldap.bindDn").of([key]),
+            let password =
+                if self.is_for_kubernetes() { "bindPasswordSecret" } else { "bindPasswordFile" };
+            let remedy = format!(
+                "Choose one, and set bindDn and {password} in security.ldap of the written file"
             );
+            let finding = Finding::new("LdapAccounts", problem, remedy);
+            self.findings.stop_unless_accepted(finding.of([key]));
         }
         Ok(())
     }
@@ -109,7 +113,10 @@ impl Plan<'_> {
                     "Hadoop finds groups by a user's {uid} and {gid}, and metafs by the name and \
                      gidNumber"
                 ),
-                "Compare `hdfs groups` of some users, and adjust ldap.groupFilter",
+                "Let each group in LDAP also list its members by name, and no other names, because \
+                 security.ldap.groupFilter knows only a user's name, DN and gidNumber. Before the \
+                 cutover, compare `hdfs groups -fs hdfs://HOST:PORT USER` of a NameNode and a \
+                 server",
             ));
         }
         self.carry_ldap(&["search.filter.user"], "ldap.userFilter", users.replace("{0}", "{user}"));

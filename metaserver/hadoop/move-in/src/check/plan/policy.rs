@@ -38,8 +38,9 @@ impl Plan<'_> {
                 "ServicePolicy",
                 "hadoop-policy.xml restricts these protocols, and a MetadataCluster has no such \
                  lists",
-                "Use standalone servers, or keep these clients out with auth_to_local rules or a \
-                 firewall",
+                "Use standalone servers, or keep these hosts out with a firewall. With Kerberos, a \
+                 user is refused if no rule of spec.security.kerberos.authToLocal matches, so \
+                 replace DEFAULT by rules for the admitted users",
             );
             self.findings.stop_unless_accepted(finding.of(restricted));
         }

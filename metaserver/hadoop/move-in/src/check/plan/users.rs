@@ -57,7 +57,9 @@ impl Plan<'_> {
                     Finding::new(
                         "ProxyUserInvalid",
                         "These proxy users are left out, because metafs rejects their rules",
-                        "Correct their keys",
+                        "Correct their keys hadoop.proxyuser.NAME.*, and restart the NameNode: its \
+                         /conf does not show a refresh. Or add them to proxyUsers in the written \
+                         file",
                     )
                     .of([why]),
                 ),
@@ -112,7 +114,8 @@ impl Plan<'_> {
                 "GroupOverrides",
                 "HDFS gives these users only their listed groups. metafs also gives them their \
                  groups in LDAP, and so perhaps more rights",
-                "Remove them from each group in LDAP that they must not have",
+                "Exclude them in security.ldap.userFilter of the written file, as in \
+                 (&(uid={user})(!(uid=NAME)))",
             );
             self.findings.stop_unless_accepted(finding.of(users));
         }
