@@ -26,7 +26,7 @@ pub struct Args {
     access: HdfsAccess,
     /// The directory with the NameNodes' core-site.xml and hdfs-site.xml, or a saved answer of a
     /// NameNode's /conf. A check of files needs it, and that of a running NameNode reads only
-    /// Ranger's files there.
+    /// the proxy users and Ranger's files there.
     #[arg(long, value_name = "DIR", env = "HADOOP_CONF_DIR", hide_env_values = true)]
     conf: Option<PathBuf>,
     /// The NameNode's hadoop-policy.xml, which its /conf omits. A check of files finds it in --conf.
@@ -125,6 +125,11 @@ pub async fn run(args: Args, output: Output) -> anyhow::Result<String> {
         }
     };
     let mut report = check::check(&hdfs(&survey), &target)?;
+    if namenode.is_some() {
+        // Files that cannot be read confirm nothing.
+        let read = |conf: &Path| Configuration::read(conf, &Environment::of_process()).ok();
+        report.compare_with_files(&configuration, args.conf.as_deref().and_then(read).as_ref());
+    }
     report.accept(&args.accept);
 
     let written = match &args.write {

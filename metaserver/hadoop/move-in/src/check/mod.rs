@@ -3,7 +3,8 @@
 //! - [`obstacle`] says what metafs cannot take over, and `survey` looks for it in an image, with
 //!   `inodes` and `path_lengths`. `later_edits` looks in the edits after the image.
 //! - `namenodes` decides whether the configuration is that of the NameNodes.
-//! - `running` adds what a running NameNode knows beyond its image.
+//! - `running` adds what a running NameNode knows beyond its image, and `refreshed` what its
+//!   `/conf` does not show.
 //! - `plan` translates Hadoop's configuration, and `keys` accounts for the keys that are left.
 //! - `datanodes` checks the versions of the DataNodes, and `sizes` sizes the servers.
 //! - `tokens` finds the delegation tokens that do not carry over.
@@ -19,6 +20,7 @@ mod path_lengths;
 mod plan;
 #[cfg(test)]
 mod ranger_tests;
+mod refreshed;
 mod running;
 mod sizes;
 mod survey;
@@ -71,6 +73,12 @@ pub struct Report {
 }
 
 impl Report {
+    /// Compares the configuration that a running NameNode has `shown` with its `files`.
+    pub fn compare_with_files(&mut self, shown: &Configuration, files: Option<&Configuration>) {
+        refreshed::check(shown, files, &mut self.findings);
+        self.possible = self.findings.obstacles.is_empty();
+    }
+
     /// Accepts the obstacles with these codes, as far as a person may.
     pub fn accept(&mut self, codes: &[String]) {
         self.findings.accept(codes);
