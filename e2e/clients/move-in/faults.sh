@@ -79,7 +79,7 @@ import_later_image() {
   ask writer add /skipped
   await_checkpoint "$id" "$(last_edit)"
   txid=$(newest_image "$id")
-  on "$id" manual 'move-in import' --image "$txid"
+  metactl move-in import "$WORK/$id/name" --image "$txid"
   has_move ".txid == $txid"
   start_follower nn1
   follows

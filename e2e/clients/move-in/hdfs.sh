@@ -86,6 +86,13 @@ seal() { on "$1" manual "move-in seal .* $1"; }
 
 start_follower() { on "$1" daemon "follower-$1" metactl move-in follow 7>&-; }
 
+# The manual's command keeps running, so it becomes the daemon follower-nn1.
+import_and_follow() (
+  # shellcheck disable=SC2317,SC2329 # `manual` calls it.
+  metactl() { daemon follower-nn1 "$PROGRAM_DIR/metactl" "$@" 7>&-; }
+  on nn1 manual 'move-in import .* --follow'
+)
+
 # start_datanode NUMBER [OPTION...]
 start_datanode() {
   daemon "datanode$1" "$HADOOP_SCRIPT" datanode "-Ddfs.datanode.data.dir=$WORK/datanode$1" \

@@ -21,8 +21,9 @@ form_cluster() {
 }
 
 import_image() {
-  on nn1 manual 'move-in import'
   manual 'datanodes.sh'
+  import_and_follow
+  await_move '.followedSecondsAgo != null'
 }
 
 reports() { grep -ac 'Successfully sent block report' "datanode$1.log"; }
