@@ -103,7 +103,11 @@ impl Plan<'_> {
             self.findings.warn(Finding::new(
                 "PrivilegedPorts",
                 "The DataNodes rely on privileged ports, and metafs is tested only with SASL",
-                format!("Set {data} in HDFS first"),
+                format!(
+                    "Set {data} for clients first. Then restart HDFS with that key, \
+                     dfs.http.policy=HTTPS_ONLY, and a port above 1023 in dfs.datanode.address: on \
+                     a privileged port, a DataNode skips SASL"
+                ),
             ));
         }
         Ok(())
