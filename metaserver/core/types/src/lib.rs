@@ -30,6 +30,7 @@ mod restrictions;
 mod schedules;
 mod security;
 mod status;
+pub mod striping;
 mod teams;
 pub mod token;
 mod top;
