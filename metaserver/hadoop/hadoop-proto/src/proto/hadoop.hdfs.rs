@@ -2439,6 +2439,57 @@ pub struct GetErasureCodingPolicyRequestProto {
     #[prost(string, required, tag = "1")]
     pub src: ::prost::alloc::string::String,
 }
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetErasureCodingPolicyResponseProto {
+    #[prost(message, optional, tag = "1")]
+    pub ec_policy: ::core::option::Option<ErasureCodingPolicyProto>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetErasureCodingPoliciesResponseProto {
+    #[prost(message, repeated, tag = "1")]
+    pub ec_policies: ::prost::alloc::vec::Vec<ErasureCodingPolicyProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct CodecProto {
+    #[prost(string, required, tag = "1")]
+    pub codec: ::prost::alloc::string::String,
+    #[prost(string, required, tag = "2")]
+    pub coders: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct GetErasureCodingCodecsResponseProto {
+    #[prost(message, repeated, tag = "1")]
+    pub codec: ::prost::alloc::vec::Vec<CodecProto>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AddErasureCodingPoliciesRequestProto {
+    #[prost(message, repeated, tag = "1")]
+    pub ec_policies: ::prost::alloc::vec::Vec<ErasureCodingPolicyProto>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AddErasureCodingPolicyResponseProto {
+    #[prost(message, required, tag = "1")]
+    pub policy: ErasureCodingPolicyProto,
+    #[prost(bool, required, tag = "2")]
+    pub succeed: bool,
+    #[prost(string, optional, tag = "3")]
+    pub error_msg: ::core::option::Option<::prost::alloc::string::String>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct AddErasureCodingPoliciesResponseProto {
+    #[prost(message, repeated, tag = "1")]
+    pub responses: ::prost::alloc::vec::Vec<AddErasureCodingPolicyResponseProto>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct RemoveErasureCodingPolicyRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub ec_policy_name: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct EnableErasureCodingPolicyRequestProto {
+    #[prost(string, required, tag = "1")]
+    pub ec_policy_name: ::prost::alloc::string::String,
+}
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct DisableErasureCodingPolicyRequestProto {
     #[prost(string, required, tag = "1")]
@@ -2971,6 +3022,23 @@ pub struct OpBlockChecksumProto {
     #[prost(message, required, tag = "1")]
     pub header: BaseHeaderProto,
     #[prost(message, optional, tag = "2")]
+    pub block_checksum_options: ::core::option::Option<BlockChecksumOptionsProto>,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct OpBlockGroupChecksumProto {
+    #[prost(message, required, tag = "1")]
+    pub header: BaseHeaderProto,
+    #[prost(message, required, tag = "2")]
+    pub datanodes: DatanodeInfosProto,
+    #[prost(message, repeated, tag = "3")]
+    pub block_tokens: ::prost::alloc::vec::Vec<super::common::TokenProto>,
+    #[prost(message, required, tag = "4")]
+    pub ec_policy: ErasureCodingPolicyProto,
+    #[prost(uint32, repeated, packed = "false", tag = "5")]
+    pub block_indices: ::prost::alloc::vec::Vec<u32>,
+    #[prost(uint64, required, tag = "6")]
+    pub requested_num_bytes: u64,
+    #[prost(message, optional, tag = "7")]
     pub block_checksum_options: ::core::option::Option<BlockChecksumOptionsProto>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
