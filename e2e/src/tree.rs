@@ -109,8 +109,13 @@ impl Tree {
                 }
                 let directory = self.directory_of(file);
                 let number = file - self.files_before(directory);
-                let body =
-                    FileBody { length: 0, replication: 3, block_size: 128 << 20, lease: None };
+                let body = FileBody {
+                    length: 0,
+                    replication: 3,
+                    block_size: 128 << 20,
+                    lease: None,
+                    striped: None,
+                };
                 let name = name('f', number, self.files_in(0), 6);
                 (ROOT + 1 + directory, name, 0o644, Body::File(body))
             }

@@ -151,7 +151,13 @@ impl Writer<'_> {
             inode.mtime = self.root.mtime - 100 * (self.files - file).cast_signed();
             inode.atime = inode.mtime - 50;
             let (length, block_size) = (layout::block(file).length, 128 << 20);
-            let body = FileBody { length, replication: REPLICATION, block_size, lease: None };
+            let body = FileBody {
+                length,
+                replication: REPLICATION,
+                block_size,
+                lease: None,
+                striped: None,
+            };
             inode.body = Body::BlockFile(body, Blocks { count: 1 });
             keys::append(&inode, value)?;
             Ok(keys::inode(inode.id))

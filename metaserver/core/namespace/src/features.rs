@@ -182,3 +182,6 @@ pub const MOVE_OUT: Feature = Feature { format: Format::V5, name: "The way back 
 
 /// [`crate::inode::OpenFile::host`], and the fields of mutations and edits that set it.
 pub const WRITER_HOST: Feature = Feature { format: Format::V6, name: "The host of a writer" };
+
+/// Striped files, their groups, and the policies that choose them.
+pub const ERASURE_CODING: Feature = Feature { format: Format::V6, name: "Erasure coding" };

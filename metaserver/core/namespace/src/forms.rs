@@ -18,14 +18,14 @@ use crate::differences::Differences;
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    COMPLETE_TIME, DIFFERENCES, FULL_CHARGES, GIVE_UP_BLOCK, HDFS_DATANODES, HOST_FILES, KMS_KEY,
-    LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES,
-    POLICIES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS,
-    STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS,
-    USER_LIMITS, WRITER_HOST, ZONES,
+    COMPLETE_TIME, DIFFERENCES, ERASURE_CODING, FULL_CHARGES, GIVE_UP_BLOCK, HDFS_DATANODES,
+    HOST_FILES, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL,
+    ORDERED_DELETION, PIECES, POLICIES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
+    SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE,
+    UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST, ZONES,
 };
 use crate::format_1::heads;
-use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile};
+use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile, Striped};
 use crate::move_in::follow::{Edit, Edits};
 use crate::move_in::hdfs_datanodes::HdfsDataNodes;
 use crate::move_in::hdfs_tokens::HdfsKey;
@@ -42,6 +42,7 @@ use crate::snapshots::saved::{Lost, Merge, Saved};
 use crate::snapshots::{Sharing, Snapshot, SnapshotFields, SnapshotRef};
 use crate::state::time_jumps::TimeJumps;
 use crate::state::{Lease, State};
+use crate::striping::Striping;
 use crate::tiers::TierTotals;
 use crate::tiers::storage_policy::StoragePolicy;
 use crate::tokens::token_keys::Keys;
@@ -107,9 +108,10 @@ form!(FileBlock {
     4 => has_unknown_pipeline since MOVE_IN,
     5 => line since PIECES,
     6 => lost_from since LOSSES,
+    7 => striping since ERASURE_CODING,
 });
 form!(Era { 1 => place, 2 => former since ADOPTION, 3 => ends_lines since PIECES });
-form!(FileBody { 1 => lease });
+form!(FileBody { 1 => lease, 2 => striped since ERASURE_CODING });
 form!(FormerHome { 1 => home });
 form!(HdfsDataNodes);
 form!(HdfsKey);
@@ -145,6 +147,8 @@ form!(StoredToken);
 form!(StoredTypeCounts);
 form!(StoredTypeQuotas);
 form!(StoragePolicy);
+form!(Box<Striped>);
+form!(Striping);
 form!(Team);
 form!(TierTotals);
 form!(TimeJumps);

@@ -29,7 +29,7 @@
 //! | [`subtree`], [`differences`] | permissions of whole trees, and marks that save the walk |
 //! | [`policies`] | policies that allow and deny access by path |
 //! | [`tokens`] | delegation tokens, and the keys that sign tokens |
-//! | [`blocks`] | files on DataNodes |
+//! | [`blocks`], [`striping`] | files on DataNodes, and the geometry of their groups |
 //! | [`block_backup`], [`tiers`] | copies of blocks in an object store, and storage policies |
 //! | [`undelete`] | deleted trees that can be brought back |
 //! | [`snapshots`] | snapshots of directories |
@@ -69,6 +69,7 @@ pub mod rows;
 pub mod settings;
 pub mod snapshots;
 pub mod state;
+pub mod striping;
 pub mod subtree;
 pub mod tiers;
 pub mod tokens;

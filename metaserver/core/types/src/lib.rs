@@ -30,7 +30,6 @@ mod restrictions;
 mod schedules;
 mod security;
 mod status;
-pub mod striping;
 mod teams;
 pub mod token;
 mod top;
@@ -56,6 +55,7 @@ pub use datanodes::{
 pub use integrity::{Integrity, Verification};
 pub use metafs_format::{Feature, Format, FormatRange};
 pub use metafs_namespace::move_out::MoveOutPhase;
+pub use metafs_namespace::striping;
 pub use metafs_namespace::{Action, Restriction, Restrictions};
 pub use move_in::{MoveInStatus, MovePhase, Room, SealRequest, TakeOverRequest, UnsealRequest};
 pub use network::{ExternalAddress, ExternalAddresses, Machine, MachinesUpdate};

@@ -553,13 +553,16 @@ impl Inode {
     }
 
     /// Sets the length of a file on DataNodes and the number of its blocks. Without blocks the file
-    /// is inline and empty.
+    /// is empty.
     pub(crate) fn set_blocks(&mut self, count: u32, length: u64) -> Result<(), RowsError> {
         let file = FileBody { length, ..self.file_mut()?.clone() };
         self.body = match count {
             0 => Body::File(file),
             _ => Body::BlockFile(file, Blocks { count }),
         };
+        if count == 0 {
+            self.set_parity(0);
+        }
         Ok(())
     }
 }

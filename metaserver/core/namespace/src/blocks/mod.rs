@@ -9,6 +9,7 @@
 //! block is being truncated, it has its new length, and the file still counts the former one.
 
 pub mod block_ids;
+pub(crate) mod groups;
 pub(crate) mod ops;
 pub(crate) mod scan;
 mod view;
@@ -22,6 +23,7 @@ use crate::block_backup::{Dropped, Line, Mark};
 use crate::error::{ErrorKind, FsError};
 use crate::inode::layout::Layout;
 use crate::snapshots::Sharing;
+use crate::striping::Striping;
 use crate::tiers::storage_policy::StoragePolicy;
 use crate::zones::Encryption;
 
@@ -64,7 +66,7 @@ impl Block {
 /// Formats a block like HDFS, such as `blk_1073741825_1001`.
 impl fmt::Display for Block {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "blk_{}_{}", self.id, self.generation_stamp)
+        write!(f, "blk_{}_{}", self.id.cast_signed(), self.generation_stamp)
     }
 }
 
@@ -107,6 +109,10 @@ pub struct FileBlock {
     /// have recorded; see [`crate::losses`].
     #[serde(skip)]
     pub lost_from: Option<u64>,
+    /// Set in a group. Its length is that of its data, and a known pipeline has a target or a
+    /// [hole](Target::hole) for each index.
+    #[serde(skip)]
+    pub striping: Option<Striping>,
 }
 
 impl FileBlock {
@@ -123,6 +129,7 @@ impl FileBlock {
             sharing,
             has_unknown_pipeline,
             line: None,
+            striping: None,
         }
     }
 
@@ -211,7 +218,7 @@ impl BlockChanges {
 /// What the inode of a file on DataNodes stores about its blocks. They are rows of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Blocks {
-    /// At least 1: a file without blocks is inline.
+    /// At least 1.
     pub count: u32,
 }
 
@@ -228,6 +235,7 @@ pub struct BlockPool {
     pub last_generation_stamp: u64,
     /// Block ids that were skipped because a former cluster may have used them, or that were given
     /// up. Such blocks are *orphans*: no file has them, but only an administrator deletes them.
+    /// A group appears with its [number](crate::striping::block_number).
     pub gaps: Vec<RangeInclusive<u64>>,
     /// The `cTime` of the HDFS that has created the pool, or 0. DataNodes reject a lower one.
     #[serde(skip)]

@@ -8,6 +8,7 @@ use crate::error::RowsError;
 use crate::inode::Body;
 use crate::keys::{self, table};
 use crate::rows::Rows;
+use crate::striping::row_id;
 use crate::view::View;
 
 /// After so many inodes without blocks, a seek is faster than reading on.
@@ -80,6 +81,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
     /// # Errors
     /// If rows cannot be read, or contradict each other.
     pub fn blocks_by_id(&self, ids: &[u64]) -> Result<Vec<StoredBlock>, RowsError> {
+        let mut ids = Vec::from_iter(ids.iter().copied().map(row_id));
+        ids.dedup();
         let mut owners: Vec<(BlockOwner, u64)> = Vec::with_capacity(ids.len());
         let wanted = Vec::from_iter(ids.iter().map(|id| keys::block_owner(*id)));
         self.visit_keys(&wanted, |at, value| {

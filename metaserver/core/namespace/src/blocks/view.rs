@@ -18,6 +18,7 @@ use crate::restrictions::Action;
 use crate::rows::{Rows, read_block, read_row};
 use crate::settings::DatanodeSettings;
 use crate::snapshots::FileRef;
+use crate::striping::row_id;
 use crate::undelete::KEPT_PARENT;
 use crate::view::View;
 
@@ -117,11 +118,12 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(read_row(self.rows, keys::DATANODES_KEY)?.unwrap_or_default())
     }
 
-    /// Finds a block. `None`: no file has it.
+    /// Finds a block, or the group of an internal block. `None`: no file has it.
     ///
     /// # Errors
     /// If rows cannot be read, or contradict each other.
     pub fn block_by_id(&self, id: u64) -> Result<Option<StoredBlock>, RowsError> {
+        let id = row_id(id);
         let key = keys::block_owner(id);
         let Some(BlockOwner { file, index }) = read_row(self.rows, &key)? else { return Ok(None) };
         let (block, inode) = (read_block(self.rows, file, index)?, self.rows.inode(file)?);

@@ -1,6 +1,7 @@
 //! Where the bytes of a file are, and how much space they count as.
 
 use crate::inode::{Body, FileBody, Inode};
+use crate::striping::Striping;
 
 /// Where the bytes of a file are. It follows from the inode, and is not stored itself.
 ///
@@ -8,10 +9,12 @@ use crate::inode::{Body, FileBody, Inode};
 /// needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Layout {
-    /// In a row of the namespace. Each file begins so, and an empty one has no such row.
+    /// In a row of the namespace. Each replicated file begins so, and an empty one has no such row.
     Inline { replication: u16 },
     /// In at least one block, of which DataNodes keep whole replicas.
     Replicated { replication: u16, blocks: u32 },
+    /// In groups. An empty file has none.
+    Striped { striping: Striping, groups: u32 },
 }
 
 impl Layout {
@@ -20,8 +23,17 @@ impl Layout {
     }
 
     pub fn replication(self) -> u16 {
-        let (Self::Inline { replication } | Self::Replicated { replication, .. }) = self;
-        replication
+        match self {
+            Self::Inline { replication } | Self::Replicated { replication, .. } => replication,
+            Self::Striped { .. } => 1,
+        }
+    }
+
+    pub fn striping(self) -> Option<Striping> {
+        match self {
+            Self::Striped { striping, .. } => Some(striping),
+            Self::Inline { .. } | Self::Replicated { .. } => None,
+        }
     }
 
     pub fn is_inline(self) -> bool {
@@ -32,22 +44,22 @@ impl Layout {
     pub fn block_count(self) -> u32 {
         match self {
             Self::Inline { .. } => 0,
-            Self::Replicated { blocks, .. } => blocks,
+            Self::Replicated { blocks, .. } | Self::Striped { groups: blocks, .. } => blocks,
         }
     }
 
-    /// The space that quotas count for `bytes` of the file.
+    /// The space that quotas count for `bytes` of the file, without [`FileBody::parity`].
     ///
     /// An inline file counts as it would on DataNodes, so that no quota prevents its move there.
     pub fn space(self, bytes: u64) -> u64 {
-        let (Self::Inline { replication } | Self::Replicated { replication, .. }) = self;
-        bytes.saturating_mul(replication.into())
+        bytes.saturating_mul(self.replication().into())
     }
 
     pub(crate) fn with_replication(self, replication: u16) -> Self {
         match self {
             Self::Inline { .. } => Self::Inline { replication },
             Self::Replicated { blocks, .. } => Self::Replicated { replication, blocks },
+            Self::Striped { .. } => self,
         }
     }
 }
@@ -56,13 +68,17 @@ impl Inode {
     /// Where the file's bytes are; `None` for a directory.
     #[inline]
     pub fn layout(&self) -> Option<Layout> {
-        match &self.body {
-            Body::File(file) => Some(Layout::Inline { replication: file.replication }),
-            Body::BlockFile(file, blocks) => {
-                Some(Layout::Replicated { replication: file.replication, blocks: blocks.count })
-            }
-            Body::Directory(_) => None,
-        }
+        let (file, blocks) = match &self.body {
+            Body::File(file) => (file, 0),
+            Body::BlockFile(file, blocks) => (file, blocks.count),
+            Body::Directory(_) => return None,
+        };
+        let replication = file.replication;
+        Some(match file.striping() {
+            Some(striping) => Layout::Striped { striping, groups: blocks },
+            None if blocks == 0 => Layout::Inline { replication },
+            None => Layout::Replicated { replication, blocks },
+        })
     }
 
     /// Whether this is a file with [`Layout::Inline`].

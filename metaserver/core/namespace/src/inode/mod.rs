@@ -1,6 +1,7 @@
 //! Inodes and directory entries, as they are stored. `forms.rs` defines their encoding.
 
 pub(crate) mod layout;
+mod striped;
 #[cfg(test)]
 pub(crate) mod test_inodes;
 
@@ -11,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 use smol_str::SmolStr;
 
+pub use self::striped::Striped;
 use crate::acl::AclEntry;
 use crate::acl::row::StoredAcl;
 use crate::blocks::{Blocks, MAX_BLOCKS};
@@ -69,7 +71,7 @@ pub struct Inode {
     #[serde(skip)]
     pub storage_policy: u8,
     /// Of a file whose last block is being written: the bytes that this block lacks to be full.
-    /// They count as used space.
+    /// They count as used space. For a group they include the parity.
     #[serde(skip)]
     pub reserved: u64,
     /// Of a directory: the space of the files that get a storage policy from an inode below it.
@@ -97,7 +99,7 @@ pub struct Inode {
 /// Attributes that only files or only directories have.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body {
-    /// An inline file, also one without content.
+    /// An inline file, or any file without content.
     File(FileBody),
     Directory(DirectoryBody),
     /// A file whose blocks are on DataNodes.
@@ -115,13 +117,16 @@ pub struct FileBody {
     pub block_size: u64,
     /// Set while a client has the file open for writing.
     pub lease: Option<OpenFile>,
+    /// Set if its blocks are groups.
+    #[serde(skip)]
+    pub striped: Option<Box<Striped>>,
 }
 
 /// Marks a file as open for writing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenFile {
     /// The lease holder: the name of a client.
-    pub holder: String,
+    pub holder: Box<str>,
     /// Whether it was opened for append: then abandoning it keeps the file.
     pub append: bool,
     /// The address of the client that has opened it, if that is known.
@@ -148,7 +153,7 @@ pub struct Usage {
     pub files: u64,
     /// Bytes.
     pub length: u64,
-    /// Bytes times replication, with [`Inode::reserved`].
+    /// Bytes times replication, with [`Inode::reserved`] and parity.
     pub space: u64,
 }
 
@@ -241,7 +246,9 @@ impl Inode {
     pub fn usage(&self) -> Usage {
         match &self.body {
             Body::File(file) | Body::BlockFile(file, _) => {
-                let space = self.space_of(file.length.saturating_add(self.reserved));
+                let space = self
+                    .space_of(file.length.saturating_add(self.reserved))
+                    .saturating_add(file.parity());
                 Usage { directories: 0, files: 1, length: file.length, space }
             }
             Body::Directory(directory) => {
@@ -262,6 +269,7 @@ impl Inode {
             + owner.len()
             + group.len()
             + holder
+            + self.striping().map_or(0, |_| size_of::<Striped>())
             + self.snapshots.size()
             + entries.iter().map(AclEntry::size).sum::<usize>()
     }
@@ -283,6 +291,7 @@ impl Inode {
             }
         };
         body && (self.reserved == 0 || self.block_count() > 0)
+            && self.has_plausible_striping()
             && self.types_below.is_plausible()
             && self.snapshots.is_plausible()
             && self.encryption.is_none()

@@ -17,7 +17,7 @@ pub(crate) fn directory(permission: u16) -> Inode {
 
 /// An empty file.
 pub(crate) fn file(permission: u16) -> Inode {
-    let file = FileBody { length: 0, replication: 1, block_size: 1, lease: None };
+    let file = FileBody { length: 0, replication: 1, block_size: 1, lease: None, striped: None };
     inode(permission, Body::File(file))
 }
 

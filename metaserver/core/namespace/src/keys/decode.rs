@@ -10,7 +10,7 @@ use metafs_format::{Form, Format};
 use super::kinds::{Kind, Scope};
 use crate::blocks::FileBlock;
 use crate::error::RowsError;
-use crate::features::FULL_CHARGES;
+use crate::features::{ERASURE_CODING, FULL_CHARGES};
 use crate::inode::{Dentry, Inode};
 use crate::snapshots::Snapshot;
 use crate::snapshots::keys::{self as snapshot_keys, Section as Part};
@@ -144,7 +144,9 @@ pub(super) fn lease_time(row: &Input<'_>) -> Decoded {
 
 pub(super) fn block(row: &Input<'_>) -> Decoded {
     row.ensure(row.rest.len() == size_of::<u64>() + size_of::<u32>(), "key length")?;
-    by_name::<FileBlock>(row)
+    let block = row.form::<FileBlock>()?.filter(|_| row.format.has(ERASURE_CODING));
+    let is_plausible = block.is_none_or(|block| block.has_plausible_striping());
+    row.ensure(is_plausible, "an impossible group").map(|()| Row::Raw)
 }
 
 pub(super) fn kept(row: &Input<'_>) -> Decoded {

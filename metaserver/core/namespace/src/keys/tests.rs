@@ -43,6 +43,7 @@ fn file() -> Inode {
             replication: 3,
             block_size: 128 << 20,
             lease: Some(OpenFile { holder: "c1".into(), append: true, host: None }),
+            striped: None,
         }),
     }
 }

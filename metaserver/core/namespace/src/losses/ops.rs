@@ -51,6 +51,8 @@ fn record(row: &mut FileBlock, kept: u64) {
     if row.is_being_written() || (kept >= row.block.length && !row.is_short()) {
         return;
     }
+    // A group is readable as a whole, or not at all.
+    let kept = if row.striping.is_some() && kept < row.block.length { 0 } else { kept };
     row.lost_from = Some(kept.min(row.block.length));
     if kept == 0 {
         // The mark stays, because its objects may come back.

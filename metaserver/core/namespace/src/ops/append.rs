@@ -55,6 +55,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         };
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
+        if inode.striping().is_some() && start == Start::InLastBlock {
+            let message = format!(
+                "Append on EC file without new block is not supported. Open {path} with the flag \
+                 NEW_BLOCK"
+            );
+            return fail(ErrorKind::Unsupported, message);
+        }
         if !actor.is_raw {
             zones::rules::check_append(&resolved, &inode)?;
         }

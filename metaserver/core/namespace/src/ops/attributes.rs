@@ -153,7 +153,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let resolved = resolve_path(self, actor.effective, path, false)?;
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
-        let Some(inode) = resolved.target() else {
+        let Some(inode) = resolved.target().filter(|inode| inode.striping().is_none()) else {
             return Ok(Reply::Bool(false));
         };
         let Some((file, layout)) = inode.file().zip(inode.layout()) else {

@@ -68,7 +68,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if parts.iter().all(|part| part.is_inline()) {
             self.check_not_preparing(target, added)?;
         }
-        let delta = removal_of(&parts).plus(Delta::resize(inode, length));
+        let parity = parts.iter().chain([inode]).map(|file| file.parity()).sum();
+        let delta = removal_of(&parts)
+            .plus(Delta::resize(inode, length))
+            .plus(Delta::parity(inode, parity));
         verify_quota(to.ancestors(), 0, delta)?;
         verify_total(to.ancestors(), delta)?;
 
@@ -113,6 +116,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if blocks > 0 {
             self.add_usage(above, Delta::resize(inode, length))?;
             self.overlay.edit(inode.id)?.set_blocks(blocks, length)?;
+            self.recount_parity(above, inode.id)?;
         } else {
             self.replace_content(above, inode, &content)?;
         }
@@ -217,6 +221,11 @@ fn verify_source(
             "concat: source file {path} has preferred block size {} which is greater than the \
              target file's preferred block size {}",
             body.block_size, target_body.block_size
+        )));
+    }
+    if body.striping() != target_body.striping() {
+        return Err(illegal(format!(
+            "concat: {path} and {target_path} have different erasure coding policy"
         )));
     }
     Ok(inode.clone())

@@ -101,7 +101,9 @@ fn is_small(inode: &Inode) -> bool {
     let has_little_data = match inode.layout() {
         None => true,
         Some(Layout::Inline { .. }) => inode.usage().length <= MAX_CONTENT,
-        Some(Layout::Replicated { blocks, .. }) => blocks <= MAX_BLOCKS,
+        Some(Layout::Replicated { blocks, .. } | Layout::Striped { groups: blocks, .. }) => {
+            blocks <= MAX_BLOCKS
+        }
     };
     has_little_data
         && inode.xattrs == u16::from(inode.has_key)

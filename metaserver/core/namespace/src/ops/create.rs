@@ -113,8 +113,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             length: content.len() as u64,
             replication: options.replication,
             block_size: options.block_size,
+            striped: None,
             lease: holder.map(|holder| OpenFile {
-                holder: holder.clone(),
+                holder: holder.as_str().into(),
                 append: false,
                 host: None,
             }),

@@ -125,7 +125,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<(), RowsError> {
         self.open_lease(holder, id)?;
         self.overlay.edit(id)?.file_mut()?.lease =
-            Some(OpenFile { holder: holder.to_owned(), append, host: None });
+            Some(OpenFile { holder: holder.into(), append, host: None });
         Ok(())
     }
 
@@ -172,7 +172,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let busy = |kind, reason: &str| {
             fail(kind, format!("Failed to {attempt} {path} for {client} because {reason}"))
         };
-        if open.holder == client {
+        if &*open.holder == client {
             let reason = format!("{client} is already the current lease holder.");
             return busy(ErrorKind::AlreadyBeingCreated, &reason);
         }
@@ -188,7 +188,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let reason = "lease recovery is in progress. Try again later.";
             return busy(ErrorKind::RecoveryInProgress, reason);
         }
-        Ok(Some(open.holder.clone()))
+        Ok(Some(open.holder.to_string()))
     }
 
     /// Takes a file from its writer. Returns false if it stays open for the recovery of a block.
@@ -231,10 +231,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         };
         match &file.lease {
             None => expired("File is not open for writing".into()),
-            Some(open) if open.holder != holder => {
+            Some(open) if &*open.holder != holder => {
                 let mut reason =
                     format!("Client (={holder}) is not the lease owner (={}", open.holder);
-                if open.holder == RECOVERY_HOLDER && self.state.format.has(NAMED_RECOVERY) {
+                if &*open.holder == RECOVERY_HOLDER && self.state.format.has(NAMED_RECOVERY) {
                     reason += "), and writes to the file whereas it is under recovery";
                 }
                 expired(reason)

@@ -283,7 +283,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.close_lease(&open.holder, inode.id)?;
             }
             match layout {
-                Layout::Replicated { .. } => {
+                Layout::Replicated { .. } | Layout::Striped { .. } => {
                     bytes += u64::from(self.remove_blocks(inode, 0)?) * BLOCK_COST;
                 }
                 Layout::Inline { .. } if file.length == 0 => {}

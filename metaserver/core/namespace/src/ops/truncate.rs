@@ -30,6 +30,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let write = Checks { target: Some(Access::WRITE), ..Checks::default() };
         check_access(actor.effective, &resolved, write)?;
         let inode = resolved.file()?;
+        if inode.striping().is_some() {
+            let message = format!("Cannot truncate file with striped block {path}");
+            return fail(ErrorKind::Unsupported, message);
+        }
         let present = inode.file().map_or(0, |file| file.length);
         let last = self.last_block(inode)?.filter(FileBlock::is_being_written);
         let waits = self.state.format.has(LENGTH_AFTER_CUT);
@@ -58,7 +62,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let kept_blocks = match inode.layout() {
             None | Some(Layout::Inline { .. }) => None,
-            Some(Layout::Replicated { .. }) => Some(self.blocks_before(inode, length)?),
+            Some(Layout::Replicated { .. } | Layout::Striped { .. }) => {
+                Some(self.blocks_before(inode, length)?)
+            }
         };
         let (mut reserved, mut is_copied) = (0, false);
         if self.state.format.has(TRUNCATE_QUOTA)

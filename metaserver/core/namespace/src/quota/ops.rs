@@ -3,10 +3,12 @@
 //! Like in HDFS, a quota may be below the present usage. Then it only prevents growth.
 
 use crate::batch::{Actor, Batch};
+use crate::blocks::FileBlock;
 use crate::command::QuotaChange;
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::features::{CLEARED_ROOT_QUOTA, RESERVED_SPACE};
 use crate::inode::{FileBody, ROOT};
+use crate::keys;
 use crate::ops::fail;
 use crate::path::resolve::resolve_path;
 use crate::permission;
@@ -86,11 +88,21 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// The bytes to reserve for a block that is being written, of which its file counts `length`.
     pub(crate) fn rest_of_block(&self, file: &FileBody, length: u64) -> u64 {
-        if self.state.format.has(RESERVED_SPACE) {
-            file.block_size.saturating_sub(length)
-        } else {
-            0
+        if self.state.format.has(RESERVED_SPACE) { file.rest_of_block(length) } else { 0 }
+    }
+
+    /// Adds up the parity of a file's groups, and updates the counts of the directories `above`.
+    pub(crate) fn recount_parity(&mut self, above: &[u64], id: u64) -> Result<(), RowsError> {
+        let Some(file) = self.overlay.inode(id)?.filter(|file| file.striping().is_some()) else {
+            return Ok(());
+        };
+        let (prefix, mut parity) = (keys::block_prefix(id), 0_u64);
+        for (key, value) in self.overlay.scan_raw(&prefix, file.block_count() as usize)? {
+            parity = parity.saturating_add(keys::decode::<FileBlock>(&key, &value)?.parity_bytes());
         }
+        self.add_usage(above, Delta::parity(&file, parity))?;
+        self.overlay.edit(id)?.set_parity(parity);
+        Ok(())
     }
 
     /// Replaces the reserved bytes of a file, and updates the counts of the directories `above`.

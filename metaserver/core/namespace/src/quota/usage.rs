@@ -154,6 +154,12 @@ impl Delta {
         Self::of_replicas(file, signed(bytes) - signed(file.reserved)).above(file)
     }
 
+    /// The change when a file gets a new [`crate::inode::Striped::parity`].
+    #[inline]
+    pub fn parity(file: &Inode, bytes: u64) -> Self {
+        Self { space: signed(bytes) - signed(file.parity()), ..Self::NONE }.above(file)
+    }
+
     fn of_replicas(file: &Inode, bytes: i64) -> Self {
         let space = bytes.signum() * signed(file.space_of(bytes.unsigned_abs()));
         Self { space, ..Self::default() }

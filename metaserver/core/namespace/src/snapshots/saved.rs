@@ -10,6 +10,7 @@ use crate::error::RowsError;
 use crate::keys::{self, table};
 use crate::path::resolve::Tree;
 use crate::quota::usage::{Delta, signed};
+use crate::striping::Striping;
 
 /// What a row was before its first change after a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +61,12 @@ impl Saved {
         let whole = |end: Block| Block { length: end.length.saturating_add(self.start), ..end };
         Ok(data(row, self.value.as_ref())?.map(whole).filter(|block| block.length > 0))
     }
+
+    /// The striping of a saved group, whose [`Self::data`] the caller has read.
+    pub fn striping(&self, row: &[u8]) -> Option<Striping> {
+        let value = self.value.as_ref().filter(|_| row.first() == Some(&table::BLOCK))?;
+        keys::decode::<FileBlock>(row, value).ok()?.striping
+    }
 }
 
 /// Like [`Saved::data`] for any value of a row, also for an empty block.
@@ -73,30 +80,40 @@ pub(crate) fn data(row: &[u8], value: Option<&Bytes>) -> Result<Option<Block>, R
     })
 }
 
-fn space(bytes: u64, replication: u16) -> Delta {
+/// The space that a block or a group needs to grow between two lengths.
+fn space(lengths: [u64; 2], replication: u16, striping: Option<Striping>) -> Delta {
+    let [from, to] = lengths.map(|length| striping.map_or(length, |it| it.space(length)));
+    let bytes = to.saturating_sub(from);
     Delta { space: signed(bytes.saturating_mul(replication.into())), ..Delta::default() }
 }
 
 /// The space of a saved block or content with `length` bytes that its file no longer counts.
-pub(crate) fn given_up(saved: &Saved, length: u64, fate: Fate) -> Delta {
+pub(crate) fn given_up(
+    saved: &Saved,
+    striping: Option<Striping>,
+    length: u64,
+    fate: Fate,
+) -> Delta {
     match fate {
-        Fate::Shared(replication) => space(length, saved.replication.saturating_sub(replication)),
+        Fate::Shared(replication) => {
+            space([0, length], saved.replication.saturating_sub(replication), striping)
+        }
         Fate::Cut(_) | Fate::Deleted(_) | Fate::Abandoned { .. } => {
-            space(length, saved.replication)
+            space([0, length], saved.replication, striping)
         }
     }
 }
 
 /// What was appended to a block with `length` bytes before its file gave it up.
-pub(crate) fn appended(saved: &Saved, length: u64, fate: Fate) -> Held {
+pub(crate) fn appended(saved: &Saved, striping: Option<Striping>, length: u64, fate: Fate) -> Held {
     let deleted = |last: u64, full: u64| {
-        let space = space(full.saturating_sub(length), saved.replication);
+        let space = space([length, full], saved.replication, striping);
         Held { all: Delta { length: signed(last.saturating_sub(length)), ..space }, cut: 0 }
     };
     match fate {
         Fate::Shared(_) => Held::default(),
         Fate::Cut(last) => {
-            let all = space(last.saturating_sub(length), saved.replication);
+            let all = space([length, last], saved.replication, striping);
             Held { all, cut: all.space }
         }
         Fate::Deleted(last) => deleted(last, last),

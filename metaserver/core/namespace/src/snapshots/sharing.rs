@@ -5,11 +5,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::blocks::groups::GROUP_NUMBERS;
 use crate::blocks::{Block, FileBlock};
-use crate::inode::{Body, FileBody, Inode};
+use crate::inode::{Body, FileBody, Inode, Striped};
 use crate::settings::Settings;
+use crate::striping::GroupId;
 
-/// The id of a holder is this plus that of its block. It is above every horizon.
+/// The id of a holder is this plus that of its block, or plus [`GROUP_NUMBERS`] and the number of
+/// its group. It is above every horizon.
 const FIRST_HOLDER: u64 = 1 << 59;
 
 /// Whether an inode id is that of a file which only holds a block for snapshots.
@@ -18,10 +21,14 @@ pub fn is_holder(inode: u64) -> bool {
 }
 
 /// Returns the holder for a block.
-pub(crate) fn holder(block: &Block) -> Inode {
-    let file = FileBody { length: block.length, replication: 1, block_size: 1, lease: None };
+pub(crate) fn holder(row: &FileBlock) -> Inode {
+    let block = row.block;
+    let striped =
+        row.striping.map(|striping| Box::new(Striped { striping, parity: row.parity_bytes() }));
+    let file =
+        FileBody { length: block.length, replication: 1, block_size: 1, lease: None, striped };
     Inode {
-        id: FIRST_HOLDER | block.id,
+        id: FIRST_HOLDER | GroupId::of(block.id).map_or(block.id, |id| GROUP_NUMBERS | id.number()),
         owner: "".into(),
         group: "".into(),
         permission: 0,

@@ -97,7 +97,7 @@ impl<R: Rows + ?Sized> Version<'_, R> {
         (inode.snapshots, inode.reserved) = (SnapshotFields::shown_in(snapshot), 0);
         let Some(file) = inode.file() else { return Ok(inode) };
         let (mut length, count) = (file.length, inode.block_count());
-        if file.lease.as_ref().is_some_and(|open| open.holder == RECOVERY_HOLDER) {
+        if file.lease.as_ref().is_some_and(|open| &*open.holder == RECOVERY_HOLDER) {
             // During a truncation, the file counts more bytes than its blocks have.
             length = (0..count).try_fold(0_u64, |sum, index| {
                 read_block(self, inode.id, index).map(|row| sum.saturating_add(row.block.length))

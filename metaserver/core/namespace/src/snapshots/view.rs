@@ -335,7 +335,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
             return Ok(present);
         }
         // Its end is lost. No replica and no object has this version, so it shows as damaged.
-        let longer = FileBlock::committed(Block { length: saved.length, ..present.block });
+        let mut longer = FileBlock::committed(Block { length: saved.length, ..present.block });
+        longer.striping = present.striping;
         let FileBlock { mark, line, lost_from, .. } = present;
         Ok(if lost_from.is_some() { FileBlock { mark, line, lost_from, ..longer } } else { longer })
     }

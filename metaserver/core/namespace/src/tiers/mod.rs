@@ -52,10 +52,14 @@ pub(crate) fn inherits(inode: &Inode) -> bool {
 
 impl FileBlock {
     /// The replicas that the block keeps with tiering; `None`: as many as its file asks for.
+    ///
+    /// A group keeps all its blocks, because its readers would have no second location.
     pub fn tiered_replicas(&self) -> Option<u16> {
         let is_at_rest = || self.is_finished() && self.copied_to().is_none();
         let is_stored = || self.backed_up().is_some() && !self.has_pieces_of_origin();
-        self.tier.tiered_replicas().filter(|_| is_at_rest() && is_stored())
+        self.tier
+            .tiered_replicas()
+            .filter(|_| self.striping.is_none() && is_at_rest() && is_stored())
     }
 }
 

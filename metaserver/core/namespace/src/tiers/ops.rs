@@ -172,6 +172,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Returns the number of the file's blocks.
     fn set_tiers(&mut self, file: &Inode, tier: StoragePolicy) -> Result<usize, RowsError> {
+        let tier = tier.for_striping(file.striping());
         for index in 0..file.block_count() {
             let stored = self.block(file.id, index)?;
             if stored.tier != tier {

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::quota::storage_type::StorageType::{self, Archive, Disk, Nvdimm, Ssd};
+use crate::striping::Striping;
 
 /// The policies of HDFS, without PROVIDED and LAZY_PERSIST.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,6 +47,13 @@ impl StoragePolicy {
     /// The policy with this id, or else HOT.
     pub fn of(id: u8) -> Self {
         Self::ALL.into_iter().find(|policy| policy.id() == id).unwrap_or_default()
+    }
+
+    /// The policy that applies to a file. As in HDFS, a striped one ignores all but three.
+    #[must_use]
+    pub fn for_striping(self, striping: Option<Striping>) -> Self {
+        let is_suitable = matches!(self, Self::Hot | Self::Cold | Self::AllSsd);
+        if striping.is_none() || is_suitable { self } else { Self::Hot }
     }
 
     /// The types of the first replicas. The last one repeats for further replicas.

@@ -420,7 +420,10 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
         let inode = self.readable_file(caller, path)?;
         let content = match inode.layout() {
             _ if length == Some(0) => Bytes::new(),
-            Some(Layout::Replicated { .. }) => return Err(on_datanodes(path).into()),
+            Some(Layout::Striped { groups: 0, .. }) => Bytes::new(),
+            Some(Layout::Replicated { .. } | Layout::Striped { .. }) => {
+                return Err(on_datanodes(path).into());
+            }
             None | Some(Layout::Inline { .. }) => self.content_of(&inode)?,
         };
         let start = usize::try_from(offset).unwrap_or(usize::MAX).min(content.len());

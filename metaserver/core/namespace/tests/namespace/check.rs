@@ -98,7 +98,7 @@ pub fn check_rows(rows: &MemoryRows) {
     let mut open = BTreeMap::new();
     for inode in inodes.values() {
         if let Some(lease) = inode.file().and_then(|file| file.lease.as_ref()) {
-            open.entry(lease.holder.clone()).or_insert_with(Vec::new).push(inode.id);
+            open.entry(lease.holder.to_string()).or_insert_with(Vec::new).push(inode.id);
         }
     }
     check_leases(rows, &open);

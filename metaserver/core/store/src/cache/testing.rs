@@ -3,7 +3,13 @@
 use metafs_namespace::inode::{Body, FileBody, Inode};
 
 pub fn test_file(id: u64, parent: u64, name: &str, owner: &str) -> Inode {
-    let body = FileBody { length: 1 << 20, replication: 3, block_size: 128 << 20, lease: None };
+    let body = FileBody {
+        length: 1 << 20,
+        replication: 3,
+        block_size: 128 << 20,
+        lease: None,
+        striped: None,
+    };
     Inode {
         id,
         parent,

@@ -109,16 +109,16 @@ impl Whole {
         } = self.inode;
         let body = match body {
             Body::File(file) | Body::BlockFile(file, _) => {
-                let FileBody { length: _, replication, block_size, lease } = file;
+                let FileBody { length: _, replication, block_size, lease, striped } = file;
                 image::Body::File(image::File {
                     replication,
                     atime,
                     block_size,
                     blocks: self.blocks.iter().map(block).collect(),
                     host: lease.as_ref().and_then(|open| open.host),
-                    holder: lease.map(|open| open.holder),
+                    holder: lease.map(|open| open.holder.into_string()),
                     storage_policy,
-                    is_striped: false,
+                    is_striped: striped.is_some(),
                 })
             }
             Body::Directory(directory) => {

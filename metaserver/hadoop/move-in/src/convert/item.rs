@@ -70,7 +70,7 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
                         .as_deref()
                         .map(|it| lease(inode.id, it, file.host))
                         .transpose()?;
-                    let recovers = lease.as_ref().is_some_and(|it| it.holder == RECOVERY_HOLDER);
+                    let recovers = lease.as_ref().is_some_and(|it| &*it.holder == RECOVERY_HOLDER);
                     (length(inode), lease, blocks(&file.blocks, written_block(inode), recovers))
                 }
                 Extent::Saved { length, abandoned_block } => {
@@ -84,11 +84,15 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
                 }
             };
             let (replication, block_size) = (file.replication, file.block_size);
-            Item::file(attributes, FileBody { length, replication, block_size, lease }, blocks)
-                .map_err(|error| match Flaw::from(error) {
-                    Flaw::Damaged(how) => Flaw::Inode(inode.id, how),
-                    flaw => flaw,
-                })
+            Item::file(
+                attributes,
+                FileBody { length, replication, block_size, lease, striped: None },
+                blocks,
+            )
+            .map_err(|error| match Flaw::from(error) {
+                Flaw::Damaged(how) => Flaw::Inode(inode.id, how),
+                flaw => flaw,
+            })
         }
     }
 }
@@ -120,7 +124,7 @@ fn lease(id: u64, holder: &str, host: Option<IpAddr>) -> Result<OpenFile, Flaw> 
     }
     // The NameNode adds a time to its own name.
     let holder = if holder.starts_with(RECOVERY_HOLDER) { RECOVERY_HOLDER } else { holder };
-    Ok(OpenFile { holder: holder.to_owned(), append: true, host })
+    Ok(OpenFile { holder: holder.into(), append: true, host })
 }
 
 /// `None` for `RAM_DISK`, whose quota has no effect.

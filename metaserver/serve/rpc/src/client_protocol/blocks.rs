@@ -85,7 +85,7 @@ pub(super) async fn find_end(call: &Call<'_>, inode: u64) -> Result<Option<FileE
 
 /// Whether `holder` has a file open.
 pub(super) fn is_writer(end: &FileEnd, holder: &str) -> bool {
-    end.file.lease.as_ref().is_some_and(|open| open.holder == holder)
+    end.file.lease.as_ref().is_some_and(|open| &*open.holder == holder)
 }
 
 /// Like [`file_end`], for a file that `holder` must have open.

@@ -89,7 +89,7 @@ mod tests {
 
     fn body() -> impl Strategy<Value = Body> {
         let file = any::<(u64, u16, u64)>().prop_map(|(length, replication, block_size)| {
-            Body::File(FileBody { length, replication, block_size, lease: None })
+            Body::File(FileBody { length, replication, block_size, lease: None, striped: None })
         });
         let directory = any::<u32>().prop_map(|children| {
             let below = Usage::default();

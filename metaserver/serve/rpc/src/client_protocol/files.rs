@@ -156,7 +156,7 @@ async fn check_last_block(
         .await?;
     let Some(FileEnd { file, last: Some(last), .. }) = end else { return Ok(()) };
     // The holder may repeat a call that has succeeded.
-    if last.is_being_written() || file.lease.is_some_and(|open| open.holder == holder) {
+    if last.is_being_written() || file.lease.is_some_and(|open| &*open.holder == holder) {
         return Ok(());
     }
     let (datanodes, block) = (call.backend().datanodes(), last.block);

@@ -60,7 +60,7 @@ fn writer_of_old_stamp(call: &Call<'_>, inode: u64) -> Result<Option<String>, Fs
         Some(FileEnd { file, last: Some(last), .. })
             if last.is_being_written() && view.needs_new_stamp(&last)? =>
         {
-            Ok(file.lease.map(|open| open.holder))
+            Ok(file.lease.map(|open| open.holder.into_string()))
         }
         _ => Ok(None),
     })

@@ -83,7 +83,7 @@ fn describe(
             entries.push(OpenFilesBatchResponseProto {
                 id: id.cast_signed(),
                 path: found,
-                client_name: open.holder,
+                client_name: open.holder.into(),
                 client_machine: open.host.map(|host| host.to_string()).unwrap_or_default(),
             });
         }

@@ -86,6 +86,7 @@ fn located_status(
 }
 
 /// A file that a client may read.
+#[allow(clippy::large_enum_variant, reason = "a box would cost each read an allocation")]
 enum Opened {
     Blocks(FileBlocks),
     Inline(Box<LocatedBlocksProto>),

@@ -81,6 +81,8 @@ async fn load_applied(
         let source = match (retained, end.layout) {
             (Some(bytes), _) => Source::Retained(bytes),
             (None, _) if left < length && !is_same_file => Source::Shorter,
+            // A striped file was never inline, so it is another one.
+            (None, Layout::Striped { .. }) => Source::Deleted,
             (None, Layout::Inline { .. }) => {
                 Source::Content(view.inline_content(file)?.unwrap_or_default())
             }

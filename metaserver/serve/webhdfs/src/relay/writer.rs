@@ -248,7 +248,7 @@ impl Writer {
             false => {
                 // Another writer may have the file by now, or another file the path.
                 let end = self.end().await.ok().flatten();
-                if end.and_then(|end| end.file.lease).is_none_or(|open| open.holder != holder) {
+                if end.and_then(|end| end.file.lease).is_none_or(|open| *open.holder != holder) {
                     return;
                 }
                 Mutation::RecoverLease { path: format!("/.reserved/.inodes/{inode}"), holder }

@@ -40,7 +40,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let (ancestors, _) = self.check_lease(path, *temporary, holder)?;
         let length = inode.usage().length;
         // The last block counts only after its commit.
-        let committed = self.overlay.inode(*temporary)?.map_or(0, |file| file.usage().length);
+        let written = self.overlay.inode(*temporary)?;
+        let committed = written.as_ref().map_or(0, |file| file.usage().length);
+        if written.is_some_and(|file| file.striping().is_some()) {
+            return fail(ErrorKind::Io, format!("The blocks for {path} are striped"));
+        }
         if committed.saturating_add(last.length) != length {
             return fail(ErrorKind::Io, format!("The blocks for {path} have another length"));
         }

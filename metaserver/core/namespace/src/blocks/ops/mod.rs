@@ -13,6 +13,7 @@ use std::sync::Arc;
 use metafs_format::Format;
 
 use crate::batch::Batch;
+use crate::blocks::groups::{GROUP_NUMBERS, pipeline_of};
 use crate::blocks::{AddedBlock, Block, BlockOwner, FileBlock, MAX_BLOCKS, Target};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::features::{CUT_BACK, SHORTER_COMMIT};
@@ -23,6 +24,7 @@ use crate::path::resolve::Tree as _;
 use crate::quota::usage::{Delta, verify_quota, verify_total};
 use crate::reply::Reply;
 use crate::rows::Rows;
+use crate::striping::GroupId;
 use crate::tiers::storage_policy::StoragePolicy;
 
 /// A file that a client writes.
@@ -39,6 +41,26 @@ impl WrittenFile {
     pub fn length_with(&self, length: u64) -> u64 {
         let present = self.last.as_ref().map_or(0, |last| last.block.length);
         self.body.length.saturating_sub(present).saturating_add(length)
+    }
+
+    /// The file's parity bytes if its last group had `length` bytes.
+    fn parity_with(&self, length: u64) -> u64 {
+        let Some(striping) = self.body.striping() else { return 0 };
+        let present = self.last.as_ref().map_or(0, FileBlock::parity_bytes);
+        self.body.parity().saturating_sub(present).saturating_add(striping.parity_bytes(length))
+    }
+
+    /// The change of the counts if the last block is `committed`, and a full one follows at `offset`.
+    fn growth(&self, committed: Option<&FileBlock>, offset: u64) -> Delta {
+        let Self { inode, body, .. } = self;
+        if body.striped.is_none() {
+            return Delta::resize(inode, offset.saturating_add(body.block_size))
+                .plus(Delta::reserve(inode, 0));
+        }
+        let parity = committed.map_or(body.parity(), |last| self.parity_with(last.block.length));
+        Delta::resize(inode, offset)
+            .plus(Delta::parity(inode, parity))
+            .plus(Delta::reserve(inode, body.rest_of_block(0)))
     }
 }
 
@@ -109,7 +131,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let key = keys::block_owner(block);
         match self.overlay.raw(&key)? {
             Some(value) => Ok(keys::decode(&key, &value)?),
-            None => fail(ErrorKind::Io, format!("blk_{block} does not exist.")),
+            None => fail(ErrorKind::Io, format!("blk_{} does not exist.", block.cast_signed())),
         }
     }
 
@@ -121,8 +143,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
     }
 
-    /// Replaces an existing block. It keeps its tier, its holds and its line, and its mark unless
-    /// `block` has one.
+    /// Replaces an existing block. It keeps its striping, its tier, its holds and its line, and its
+    /// mark unless `block` has one.
     pub(crate) fn set_block(
         &mut self,
         id: u64,
@@ -131,6 +153,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<(), RowsError> {
         self.block_changes.blocks.push(block.block.id);
         let (before, mut next) = (self.block(id, index)?, block.clone());
+        next.striping = before.striping;
         self.keep_line(&before, &mut next)?;
         next.lost_from = before.lasting_loss(next.block.length);
         (next.tier, next.sharing) = (before.tier, before.sharing.clone());
@@ -168,13 +191,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Finds the file of a block that `holder` writes (`checkUCBlock`).
     fn file_of_block(&mut self, block: u64, holder: &str) -> Result<WrittenFile, Failure> {
+        let signed = block.cast_signed();
         let Some(BlockOwner { file: id, .. }) = self.row(&keys::block_owner(block))? else {
-            let message = format!("blk_{block} does not exist or it is not under construction.");
+            let message = format!("blk_{signed} does not exist or it is not under construction.");
             return fail(ErrorKind::Io, message);
         };
         let Some(ancestors) = self.find_ancestors(id)? else {
             let message = format!(
-                "The file blk_{block} belonged to does not exist or it is not under construction."
+                "The file blk_{signed} belonged to does not exist or it is not under construction."
             );
             return fail(ErrorKind::Io, message);
         };
@@ -182,13 +206,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let last = file.last.as_ref().filter(|last| last.block.id == block);
         if !last.is_some_and(FileBlock::is_being_written) {
             let message = format!(
-                "Unexpected BlockUCState: blk_{block} is COMPLETE but not UNDER_CONSTRUCTION"
+                "Unexpected BlockUCState: blk_{signed} is COMPLETE but not UNDER_CONSTRUCTION"
             );
             return fail(ErrorKind::Io, message);
         }
-        if file.body.lease.as_ref().is_none_or(|open| open.holder != holder) {
+        if file.body.lease.as_ref().is_none_or(|open| &*open.holder != holder) {
             let message =
-                format!("Lease mismatch: blk_{block} is accessed by a non lease holder {holder}");
+                format!("Lease mismatch: blk_{signed} is accessed by a non lease holder {holder}");
             return fail(ErrorKind::LeaseExpired, message);
         }
         Ok(file)
@@ -207,11 +231,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             true => self.rest_of_block(&file.body, last.block.length),
             false => 0,
         };
-        let delta = delta.plus(Delta::reserve(&file.inode, reserved));
+        let parity = file.parity_with(last.block.length);
+        let delta = delta
+            .plus(Delta::reserve(&file.inode, reserved))
+            .plus(Delta::parity(&file.inode, parity));
         verify_total(&file.ancestors, delta)?;
         self.add_usage(&ids(&file.ancestors), delta)?;
         let inode = self.overlay.edit(id)?;
         inode.reserved = reserved;
+        inode.set_parity(parity);
         inode.set_blocks(count, length)?;
         Ok(self.set_block(id, count.saturating_sub(1), last)?)
     }
@@ -245,32 +273,42 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let committed = match (&file.last, previous) {
             (Some(last), Some(written)) => {
-                Some(commit(last, written, body.block_size, self.state.format)?)
+                Some(commit(last, written, body.block_capacity(), self.state.format)?)
             }
             _ => None,
         };
         let offset =
             committed.as_ref().map_or(body.length, |last| file.length_with(last.block.length));
-        let full = Delta::resize(&file.inode, offset.saturating_add(body.block_size))
-            .plus(Delta::reserve(&file.inode, 0));
+        let full = file.growth(committed.as_ref(), offset);
         verify_quota(&file.ancestors, 0, full)?;
         verify_total(&file.ancestors, full)?;
-        let pool = self.block_pool()?;
+        let (pool, striping) = (self.block_pool()?, body.striping());
+        let pipeline = pipeline_of(striping, pipeline)?;
+        if striping.is_some() && pool.last_block >= GROUP_NUMBERS - 1 {
+            return fail(ErrorKind::Io, "The block pool has no ids left for groups".into());
+        }
 
         if let Some(last) = &committed {
             self.replace_last(&file, last)?;
         }
-        let block = self.next_block(pool)?;
+        let mut block = self.next_block(pool)?;
+        if striping.is_some() {
+            block.id = GroupId::numbered(block.id).get();
+        }
         let tier = StoragePolicy::of_chain(file.ancestors.iter().chain([&file.inode]).rev())
-            .unwrap_or_default();
-        let value =
-            keys::encode(&FileBlock { tier, ..FileBlock::written(block, pipeline.to_vec()) })?;
+            .unwrap_or_default()
+            .for_striping(striping);
+        let value = keys::encode(&FileBlock {
+            tier,
+            striping,
+            ..FileBlock::written(block, pipeline.clone())
+        })?;
         self.overlay.set_known_raw(&keys::block(id, count), None, Some(value));
         let owner = keys::encode(&BlockOwner { file: id, index: count })?;
         self.overlay.new_raw(&keys::block_owner(block.id), owner);
         self.overlay.edit(id)?.set_blocks(count.saturating_add(1), offset)?;
         self.reserve_space(&ids(&file.ancestors), id, self.rest_of_block(body, 0))?;
-        Ok(Reply::BlockAdded(Box::new(AddedBlock { block, offset, pipeline: pipeline.to_vec() })))
+        Ok(Reply::BlockAdded(Box::new(AddedBlock { block, offset, pipeline })))
     }
 
     /// Answers an `AddBlock` whose previous block is not the last one. If it is the one before, the
@@ -295,7 +333,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             Some(FileBlock { block, has_unknown_pipeline: true, .. })
                 if repeated && block.length == 0 =>
             {
-                let (offset, pipeline) = (file.body.length, chosen.to_vec());
+                let (offset, pipeline) =
+                    (file.body.length, pipeline_of(file.body.striping(), chosen)?);
                 self.replace_last(file, &FileBlock::written(*block, pipeline.clone()))?;
                 Ok(Reply::BlockAdded(Box::new(AddedBlock { block: *block, offset, pipeline })))
             }
@@ -362,7 +401,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let file = file?;
         match (&file.last, last) {
             (Some(stored), Some(written)) => {
-                let committed = commit(stored, written, file.body.block_size, self.state.format)?;
+                let committed =
+                    commit(stored, written, file.body.block_capacity(), self.state.format)?;
                 self.replace_last(&file, &committed)?;
             }
             (Some(stored), None) if stored.is_being_written() => return Ok(Reply::Bool(false)),
@@ -398,8 +438,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if let Some(FileBlock { block, pipeline: Some(pipeline), has_unknown_pipeline, .. }) =
             &file.last
             && length > block.length
+            && file.body.striped.is_none()
         {
-            check_length(*block, length, file.body.block_size)?;
+            check_length(*block, length, file.body.block_capacity())?;
             let longer = FileBlock::written(Block { length, ..*block }, pipeline.clone());
             let has_unknown_pipeline = *has_unknown_pipeline;
             self.replace_last(&file, &FileBlock { has_unknown_pipeline, ..longer })?;
@@ -440,8 +481,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 stored.length, next.length
             )
         } else {
-            check_length(stored, next.length, file.body.block_size)?;
-            self.replace_last(&file, &FileBlock::written(next, pipeline.to_vec()))?;
+            check_length(stored, next.length, file.body.block_capacity())?;
+            let striping = file.body.striping();
+            // Only its commit gives a group a length.
+            let length = if striping.is_some() { stored.length } else { next.length };
+            let row =
+                FileBlock::written(Block { length, ..next }, pipeline_of(striping, pipeline)?);
+            self.replace_last(&file, &row)?;
             if let Some(before) = &file.last {
                 self.adopt_replicas(before, next.generation_stamp)?;
             }
@@ -540,6 +586,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         length: u64,
     ) -> Result<(), RowsError> {
         self.remove_blocks(inode, count)?;
+        self.recount_parity(above, inode.id)?;
         self.add_usage(above, Delta::resize(inode, length))?;
         self.reserve_space(above, inode.id, 0)?;
         self.overlay.edit(inode.id)?.set_blocks(count, length)

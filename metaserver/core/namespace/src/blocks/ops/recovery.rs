@@ -16,6 +16,7 @@ use crate::quota::usage::Delta;
 use crate::reply::Reply;
 use crate::rows::Rows;
 use crate::snapshots::is_holder;
+use crate::striping::block_number;
 use crate::undelete::kept_trees;
 
 impl<R: Rows + ?Sized> Batch<'_, R> {
@@ -70,6 +71,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let stored = self.block(file, index)?;
         if stored.block != block || (stored.is_being_written() && stored.recovery.is_none()) {
             return fail(ErrorKind::Io, format!("{block} has changed, and needs no recovery"));
+        }
+        if stored.striping.is_some() && !stored.is_being_written() {
+            return fail(ErrorKind::Io, format!("{block} is a committed group, and cannot be cut"));
         }
         let stamp = self.next_generation_stamp()?;
         // A fence cuts nothing, and the first attempt of a cut has left its record.
@@ -129,6 +133,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let (file, is_kept) = self.recovered_file(id, block)?;
         // Snapshots keep their length, so a cut for them alone must leave all their bytes.
         let has_unstored_end = (!is_holder(id) || stored.is_stored_for_snapshots())
+            && stored.striping.is_none()
             && stored.backed_up_part().is_some_and(|part| part.block.length < block.length);
         let is_end = index + 1 == file.inode.block_count() && (is_accepted || has_unstored_end);
         if stored.block != block || !(stored.is_being_written() || is_end) {
@@ -146,13 +151,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         // During a truncation, the file counts more bytes than its blocks have.
         let length = self.length_of_blocks(&file.inode)?.saturating_sub(block.length);
         let above = ids(&file.ancestors);
-        if let Some(mut part) = stored.backed_up_part() {
+        // The beginning of a group's object is not the beginning of its data.
+        let is_usable = |part: &FileBlock| stored.striping.is_none() || part.block == block;
+        if let Some(mut part) = stored.backed_up_part().filter(is_usable) {
             part.block.generation_stamp = self.next_generation_stamp()?;
             self.set_block(id, index, &part)?;
             self.keep_blocks(&above, &file.inode, index + 1, length + part.block.length)?;
         } else {
             let mut pool = self.block_pool()?;
-            pool.gaps.push(block.id..=block.id);
+            let number = block_number(block.id);
+            pool.gaps.push(number..=number);
             self.set_block_pool(&pool)?;
             if is_holder(id) {
                 self.drop_last_block(&file, block, length)?;
@@ -186,7 +194,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Io, message);
         };
         let (file, is_kept) = self.recovered_file(id, block)?;
-        if block.length > max_length(file.body.block_size)
+        if block.length > max_length(file.body.block_capacity())
             || (recovery.truncates && block.length != stored.block.length)
         {
             let message = format!("{block} cannot have {} bytes after its recovery", block.length);

@@ -307,7 +307,7 @@ impl History {
             }
         }
         for block in self.held.into_values() {
-            let mut holder = holder(&block.block);
+            let mut holder = holder(&block);
             let lease = || OpenFile { holder: RECOVERY_HOLDER.into(), append: true, host: None };
             holder.file_mut()?.lease = block.is_being_written().then(lease);
             out.put(&keys::inode(holder.id), &holder)?;

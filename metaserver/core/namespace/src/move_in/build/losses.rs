@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use super::history::{Node, Version};
 use crate::inode::Inode;
+use crate::keys::table;
 use crate::quota::usage::Delta;
 use crate::snapshots::fields::Held;
 use crate::snapshots::saved::{Fate, Lost, Saved, appended, given_up};
@@ -31,8 +32,10 @@ impl<'a> Losses<'a> {
     pub fn data(&mut self, file: usize, saved: &Saved, length: u64) {
         // A deleted file is charged with its entry.
         let is_deleted = matches!(saved.fate, Fate::Deleted(_));
-        let given_up = if is_deleted { Delta::NONE } else { given_up(saved, length, saved.fate) };
-        self.data.push((file, given_up, appended(saved, length, saved.fate)));
+        let striping = saved.striping(&[table::BLOCK]);
+        let given_up =
+            if is_deleted { Delta::NONE } else { given_up(saved, striping, length, saved.fate) };
+        self.data.push((file, given_up, appended(saved, striping, length, saved.fate)));
     }
 
     /// The charge of each inode. `chain` has the live top and the directories above it.

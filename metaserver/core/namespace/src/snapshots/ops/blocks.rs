@@ -98,7 +98,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.forget_cut(block.block.id)?;
             return self.end_copy(block.copy_of());
         }
-        let holder = Arc::new(holder(&block.block));
+        let holder = Arc::new(holder(&block));
         let file = holder.id;
         self.overlay.set_inode(file, Some(holder))?;
         if block.is_being_written() {

@@ -81,11 +81,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             };
             if let Some(shared) = saved.data(row)?.filter(|it| it.id == live.block.id) {
                 let length = live.block.length;
-                let full = if live.has_targets() { length.max(body.block_size) } else { length };
+                let full =
+                    if live.has_targets() { length.max(body.block_capacity()) } else { length };
                 // A snapshot without the file is charged for the whole block.
                 let charged =
                     if self.snapshot_has(walks, at, file.id)? { shared.length } else { 0 };
-                sum = sum.plus(appended(&saved, charged, Fate::Abandoned { length, full }).all);
+                sum = sum.plus(
+                    appended(&saved, live.striping, charged, Fate::Abandoned { length, full }).all,
+                );
             }
         }
         Ok(sum)
@@ -122,9 +125,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         before: Fate,
     ) -> Result<(), RowsError> {
         let Some((data, file)) = saved.data(row)?.zip(inode_of(row)) else { return Ok(()) };
-        let [before, now] = [before, saved.fate].map(|fate| given_up(saved, data.length, fate));
+        let striping = saved.striping(row);
+        let [before, now] =
+            [before, saved.fate].map(|fate| given_up(saved, striping, data.length, fate));
         let all = now.plus(before.negated());
-        let held = appended(saved, data.length, saved.fate);
+        let held = appended(saved, striping, data.length, saved.fate);
         if now != before
             && self.state.format.has(FULL_CHARGES)
             && !self.snapshot_has(&mut ledger.walks, snapshot, file)?

@@ -272,7 +272,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         let block = before.filter(|_| row[0] == table::BLOCK);
         let block = block.map(|value| keys::decode::<FileBlock>(row, value)).transpose()?;
         // A block that is being written may have more bytes than are recorded.
-        let full = former.as_deref().and_then(Inode::file).map_or(0, |file| file.block_size);
+        let full = former.as_deref().and_then(Inode::file).map_or(0, |file| file.block_capacity());
         let length = block.as_ref().map_or(0, |it| it.block.length);
         let full = block.filter(FileBlock::has_targets).map(|_| full.max(length));
         let (former, present) = (replication(former), self.batch.overlay.inode(id)?);

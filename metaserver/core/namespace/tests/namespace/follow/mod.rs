@@ -218,7 +218,7 @@ fn recoveries_that_hdfs_has_begun_wait_for_the_leader() {
     );
     assert_eq!(fs.view().recovering_files(9).unwrap(), [ROOT + 1, ROOT + 2]);
     let end = |number| fs.view().file_end(ROOT + number).unwrap().unwrap();
-    assert_eq!(end(1).file.lease.unwrap().holder, RECOVERY_HOLDER);
+    assert_eq!(&*end(1).file.lease.unwrap().holder, RECOVERY_HOLDER);
     let (lost, cut) = (end(1).last.unwrap(), end(2).last.unwrap());
     let due = |truncates| Some(Recovery { stamp: None, truncates });
     assert_eq!((lost.recovery, lost.has_unknown_pipeline), (due(false), true));

@@ -47,7 +47,12 @@ fn build(at: &ResolvedPath<'_>, parent: u64, new: &NewInode) -> Result<Inode, Fa
                 length: 0,
                 replication: file.replication,
                 block_size: file.block_size,
-                lease: Some(OpenFile { holder: file.holder.clone(), append: true, host: None }),
+                lease: Some(OpenFile {
+                    holder: file.holder.as_str().into(),
+                    append: true,
+                    host: None,
+                }),
+                striped: None,
             })
         }
         None => Body::Directory(DirectoryBody {
