@@ -97,6 +97,7 @@ impl Builder {
                 below: Usage { directories: below, ..Usage::default() },
                 quota: (parent == 0).then_some(i64::MAX as u64),
                 space_quota: None,
+                scheme: Default::default(),
             }),
         };
         self.put(keys::inode(id), keys::encode(&inode)?);

@@ -88,7 +88,13 @@ impl Tree {
     fn inode_at(&self, position: u64) -> Option<Inode> {
         let directory = |children: u64, below: Usage, quota| {
             let children = u32::try_from(children).unwrap_or(u32::MAX);
-            Body::Directory(DirectoryBody { children, below, quota, space_quota: None })
+            Body::Directory(DirectoryBody {
+                children,
+                below,
+                quota,
+                space_quota: None,
+                scheme: Default::default(),
+            })
         };
         let files = |files| Usage { files, ..Usage::default() };
         let (parent, name, permission, body) = match position {

@@ -130,6 +130,7 @@ impl Writer<'_> {
                 below: usage(number * FILES_PER_DIRECTORY..(number + 1) * FILES_PER_DIRECTORY),
                 quota: None,
                 space_quota: None,
+                scheme: Default::default(),
             });
             let (id, name) = (directory_id(number), layout::directory_name(number).into());
             keys::append(&Inode { id, parent: ROOT, name, body, ..self.root.clone() }, value)?;

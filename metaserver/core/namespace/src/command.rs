@@ -20,6 +20,7 @@ use crate::blocks::block_ids::Counters;
 use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::differences::SurveyStep;
+use crate::erasure_coding::TableChange;
 use crate::error::{ErrorKind, FsError};
 use crate::losses::Acceptance;
 use crate::move_in::MoveOp;
@@ -328,6 +329,9 @@ pub enum Mutation {
         /// The key for a file in an encryption zone.
         #[serde(skip)]
         key: Option<Box<NewKey>>,
+        /// The id of an enabled erasure coding policy; 0: replication; `None`: as the directory says.
+        #[serde(skip)]
+        ec_policy: Option<u8>,
     },
     /// Opens a file for append.
     Append {
@@ -525,6 +529,13 @@ pub enum Mutation {
         path: String,
         key: ZoneKey,
     },
+    /// Sets the erasure coding policy of a directory by its name, or removes it (`None`).
+    SetEcPolicy {
+        path: String,
+        policy: Option<String>,
+    },
+    /// Only for superusers.
+    ChangeEcPolicies(Box<TableChange>),
 }
 
 /// Gives an inline file the blocks of a temporary file with the same bytes, and removes that one.
@@ -606,6 +617,8 @@ impl Mutation {
             Self::RemoveXAttr { path: _, name } => xattr::check_size(name, 0, MAX_XATTR_SIZE),
             Self::Undelete(request) => request.normal_paths().map(drop),
             Self::Snapshot(op) => op.check(),
+            Self::SetEcPolicy { policy: Some(name), .. } => TableChange::check_text(name.len()),
+            Self::ChangeEcPolicies(change) => change.check(),
             _ => Ok(()),
         }
     }

@@ -48,6 +48,8 @@ pub enum ErrorKind {
     RetryStartFile,
     /// The client cannot encrypt.
     UnknownCryptoProtocolVersion,
+    /// The directory has no erasure coding policy of its own.
+    NoEcPolicySet,
 }
 
 impl ErrorKind {
@@ -92,6 +94,7 @@ impl ErrorKind {
             UnknownCryptoProtocolVersion => {
                 "org.apache.hadoop.hdfs.UnknownCryptoProtocolVersionException"
             }
+            NoEcPolicySet => "org.apache.hadoop.hdfs.protocol.NoECPolicySetException",
             Io => "java.io.IOException",
             Standby => "org.apache.hadoop.ipc.StandbyException",
             Retriable => "org.apache.hadoop.ipc.RetriableException",

@@ -15,6 +15,7 @@ use crate::blocks::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op, RestoreAction};
 use crate::differences::Differences;
+use crate::erasure_coding::{EcPolicy, PolicyTable, StoredScheme};
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
@@ -25,7 +26,7 @@ use crate::features::{
     UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST, ZONES,
 };
 use crate::format_1::heads;
-use crate::inode::{Body, Dentry, FileBody, Inode, OpenFile, Striped};
+use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode, OpenFile, Striped};
 use crate::move_in::follow::{Edit, Edits};
 use crate::move_in::hdfs_datanodes::HdfsDataNodes;
 use crate::move_in::hdfs_tokens::HdfsKey;
@@ -80,6 +81,7 @@ form!(FileStatus {
     2 => is_snapshottable since SNAPSHOTS,
     3 => snapshot since SNAPSHOTS,
     4 => encryption since ZONES,
+    5 => ec_policy since ERASURE_CODING,
 });
 form!(Command { 1 => op });
 form!(Account);
@@ -95,10 +97,11 @@ form!(DatanodeSettings { 1 => listed since HOST_FILES });
 form!(Deletion { 1 => zone since ZONES });
 form!(Dentry);
 form!(Differences);
+form!(DirectoryBody { 1 => scheme since ERASURE_CODING });
+form!(EcPolicy);
 form!(Edit { 1 => host since WRITER_HOST });
 form!(Edits { 1 => edits });
 form!(Box<Encryption>);
-form!(Event);
 form!(EventSettings);
 form!(RangerSettings);
 form!(FileBlock {
@@ -134,6 +137,7 @@ form!(Box<NewKey>);
 form!(OpenFile { 1 => host since WRITER_HOST });
 form!(Part);
 form!(PolicyRecord);
+form!(PolicyTable);
 form!(ProxyUser);
 form!(RestoreState { 1 => flushed_through since PIECES });
 form!(S3Location { 1 => kms_key_id since KMS_KEY });
@@ -143,6 +147,7 @@ form!(Snapshot { 1 => is_deleted since ORDERED_DELETION });
 form!(SnapshotFields);
 form!(SnapshotRef);
 form!(SnapshotSchedule);
+form!(StoredScheme);
 form!(StoredToken);
 form!(StoredTypeCounts);
 form!(StoredTypeQuotas);
@@ -285,9 +290,10 @@ impl Form for Mutation {
     #[inline]
     fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
         match self {
-            Self::Create { host, key, .. } => {
+            Self::Create { host, key, ec_policy, .. } => {
                 Added(WRITER_HOST).write(1, host, out)?;
-                Added(ZONES).write(2, key, out)
+                Added(ZONES).write(2, key, out)?;
+                Added(ERASURE_CODING).write(3, ec_policy, out)
             }
             Self::Append { host, .. } | Self::AppendNewBlock { host, .. } => {
                 Added(WRITER_HOST).write(1, host, out)
@@ -299,6 +305,9 @@ impl Form for Mutation {
     fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
         match self {
             Self::Create { key, .. } if tag == 2 => Added(ZONES).read(key, bytes),
+            Self::Create { ec_policy, .. } if tag == 3 => {
+                Added(ERASURE_CODING).read(ec_policy, bytes)
+            }
             opening!(host) if tag == 1 => Added(WRITER_HOST).read(host, bytes),
             _ => Err(FormError::UnknownField(tag)),
         }
@@ -316,6 +325,9 @@ impl Form for Mutation {
                 Some(STORAGE_TYPES)
             }
             Self::SetStoragePolicy { .. } => Some(STORAGE_POLICY),
+            Self::Create { ec_policy: Some(_), .. }
+            | Self::SetEcPolicy { .. }
+            | Self::ChangeEcPolicies(_) => Some(ERASURE_CODING),
             Self::Create { key: Some(_), .. } | Self::CreateZone { .. } => Some(ZONES),
             opening!(Some(_)) => Some(WRITER_HOST),
             Self::AppendNewBlock { .. } => Some(APPEND_NEW_BLOCK),
@@ -354,20 +366,38 @@ impl Form for Mutation {
     }
 }
 
-/// A body has the tail of its file.
+impl Form for Event {
+    fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
+        match self {
+            Self::Create { is_striped, .. } => Added(ERASURE_CODING).write(1, is_striped, out),
+            _ => Ok(()),
+        }
+    }
+
+    fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
+        match self {
+            Self::Create { is_striped, .. } if tag == 1 => {
+                Added(ERASURE_CODING).read(is_striped, bytes)
+            }
+            _ => Err(FormError::UnknownField(tag)),
+        }
+    }
+}
+
+/// A body has the tail of its file or its directory.
 impl Form for Body {
     #[inline]
     fn write_tail(&self, out: &mut Vec<u8>) -> Result<(), FormError> {
         match self {
             Self::File(file) | Self::BlockFile(file, _) => file.write_tail(out),
-            Self::Directory(_) => Ok(()),
+            Self::Directory(directory) => directory.write_tail(out),
         }
     }
 
     fn read_field(&mut self, tag: u32, bytes: &[u8]) -> Result<(), FormError> {
         match self {
             Self::File(file) | Self::BlockFile(file, _) => file.read_field(tag, bytes),
-            Self::Directory(_) => Err(FormError::UnknownField(tag)),
+            Self::Directory(directory) => directory.read_field(tag, bytes),
         }
     }
 
@@ -375,7 +405,7 @@ impl Form for Body {
     fn needs(&self) -> Option<Feature> {
         match self {
             Self::File(file) | Self::BlockFile(file, _) => file.needs(),
-            Self::Directory(_) => None,
+            Self::Directory(directory) => directory.needs(),
         }
     }
 }

@@ -31,6 +31,7 @@
 //! | [`tokens`] | delegation tokens, and the keys that sign tokens |
 //! | [`blocks`], [`striping`] | files on DataNodes, and the geometry of their groups |
 //! | [`block_backup`], [`tiers`] | copies of blocks in an object store, and storage policies |
+//! | [`erasure_coding`] | erasure coding policies |
 //! | [`undelete`] | deleted trees that can be brought back |
 //! | [`snapshots`] | snapshots of directories |
 //! | [`zones`] | encryption zones |
@@ -47,6 +48,7 @@ pub mod blocks;
 pub mod caller;
 pub mod command;
 pub mod differences;
+pub mod erasure_coding;
 pub mod error;
 pub mod events;
 pub mod export;

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::acl::AclEntry;
 use crate::blocks::{AddedBlock, FileBlock};
+use crate::erasure_coding::{EcPolicy, Scheme};
 use crate::error::{ErrorKind, FsError};
 use crate::inode::layout::Layout;
 use crate::inode::{FileBody, Inode, Kind, Usage};
@@ -99,6 +100,9 @@ pub struct FileStatus {
     /// Set in an encryption zone.
     #[serde(skip)]
     pub encryption: Option<Box<Encryption>>,
+    /// The erasure coding policy of a file, or the one in force at a directory.
+    #[serde(skip)]
+    pub ec_policy: Option<EcPolicy>,
 }
 
 impl FileStatus {
@@ -123,6 +127,7 @@ impl FileStatus {
             is_snapshottable: inode.is_snapshottable(),
             snapshot: inode.snapshot(),
             encryption: inode.encryption.clone(),
+            ec_policy: inode.ec_policy(),
         }
     }
 
@@ -172,6 +177,8 @@ pub struct ContentSummary {
     pub consumed_by_type: [u64; 5],
     /// The part of the counts that has been deleted or moved, and that snapshots keep.
     pub in_snapshots: Usage,
+    /// That of a striped file, or the one in force at a directory.
+    pub scheme: Option<Scheme>,
 }
 
 impl ContentSummary {

@@ -214,6 +214,7 @@ mod tests {
             encryption: None,
             snapshot: None,
             storage_policy: 0,
+            ec_policy: None,
         }
     }
 

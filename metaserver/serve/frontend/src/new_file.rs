@@ -10,7 +10,7 @@ use metafs_namespace::zones::NewKey;
 use metafs_namespace::{CallId, Caller, ErrorKind, Failure, FsError, Mutation, Settings};
 
 use crate::backend::{Backend, CommittedView};
-use crate::zones;
+use crate::{erasure_coding, zones};
 
 /// A file to create.
 #[derive(Debug)]
@@ -39,7 +39,7 @@ pub enum Route {
 }
 
 impl NewFile {
-    /// Creates a file whose bytes this server writes, and returns its status.
+    /// Creates a file whose bytes this server writes, and returns its status. It is never striped.
     ///
     /// # Errors
     /// As [`Backend::mutate`]; Io in an encryption zone.
@@ -49,11 +49,17 @@ impl NewFile {
         caller: &Caller,
         route: Route,
     ) -> Result<FileStatus, FsError> {
-        let result = self.propose(backend, caller, route, None).await;
-        result.map_err(|error| match error.kind {
-            ErrorKind::RetryStartFile => zones::not_relayed("The file"),
-            _ => error,
-        })
+        let ec_policy = erasure_coding::replicated(backend.format());
+        match self.propose(backend, caller, route, None, ec_policy).await {
+            Err(error) if error.kind == ErrorKind::RetryStartFile => {
+                Err(zones::not_relayed("The file"))
+            }
+            Ok(status) if status.ec_policy.is_some() => {
+                let message = "The format was raised during the request. Write the file again";
+                Err(FsError::new(ErrorKind::Io, message))
+            }
+            result => result,
+        }
     }
 
     /// Creates a file whose bytes a client writes. In an encryption zone, it gets a key.
@@ -70,6 +76,7 @@ impl NewFile {
         (caller, settings): (&Caller, &Settings),
         call: Option<CallId>,
         can_encrypt: bool,
+        ec_policy: Option<u8>,
     ) -> Result<FileStatus, FsError> {
         let has_kms = !settings.key_provider_uri().is_empty();
         let (mut key, mut failure) = (None, None);
@@ -80,7 +87,7 @@ impl NewFile {
                 Err(error) => failure = Some(error),
             }
         }
-        let result = self.propose(backend, caller, Route::Direct(call), key).await;
+        let result = self.propose(backend, caller, Route::Direct(call), key, ec_policy).await;
         result.map_err(|error| match error.kind {
             ErrorKind::RetryStartFile if !can_encrypt => FsError::new(
                 ErrorKind::UnknownCryptoProtocolVersion,
@@ -99,10 +106,13 @@ impl NewFile {
         caller: &Caller,
         route: Route,
         key: Option<Box<NewKey>>,
+        ec_policy: Option<u8>,
     ) -> Result<FileStatus, FsError> {
         let Self { path, options, start } = self;
         let mutation = match start {
-            Start::Open { holder, host } => Mutation::Create { path, options, holder, host, key },
+            Start::Open { holder, host } => {
+                Mutation::Create { path, options, holder, host, key, ec_policy }
+            }
             Start::Closed { content } => Mutation::PutFile { path, options, content },
         };
         let reply = match route {

@@ -30,6 +30,7 @@ mod data_transfer;
 mod datanode_protocol;
 mod datanodes;
 mod dispatch;
+mod ec_policy;
 mod error;
 mod exclusions;
 mod external;

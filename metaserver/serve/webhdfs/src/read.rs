@@ -75,8 +75,14 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
         }
         Op::GetStatus => fixed(&call, json::fs_status(Space::for_files(call.backend()))).await,
         Op::GetAllStoragePolicy => fixed(&call, json::storage_policies()).await,
-        Op::GetEcPolicies => fixed(&call, json::ec_policies()).await,
-        Op::GetEcCodecs => fixed(&call, json::ec_codecs()).await,
+        Op::GetEcPolicies => {
+            let table = call
+                .backend()
+                .query(Freshness::Linearizable, |view| Ok(view.ec_policies()?))
+                .await?;
+            Ok(Outcome::json(json::ec_policies::all(&table)))
+        }
+        Op::GetEcCodecs => fixed(&call, json::ec_policies::codecs()).await,
         Op::GetSnapshottableDirectoryList => Box::pin(snapshots::directories(&call)).await,
         Op::GetSnapshotList => Box::pin(snapshots::list(&call)).await,
         Op::GetSnapshotDiff => Box::pin(snapshots::diff(&call)).await,
@@ -87,11 +93,10 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
             Ok(Outcome::json(json::storage_policy(id)))
         }
         Op::GetEcPolicy => {
-            let check = |view: &CommittedView<'_>| {
-                erasure_coding::check_get(view, &call.caller, &call.path)
-            };
-            call.backend().query(Freshness::Linearizable, check).await?;
-            Ok(Outcome::json(b"null".to_vec()))
+            let find =
+                |view: &CommittedView<'_>| erasure_coding::get(view, &call.caller, &call.path);
+            let entry = call.backend().query(Freshness::Linearizable, find).await?;
+            Ok(Outcome::json(json::ec_policies::one(entry.as_ref())))
         }
         Op::GetDelegationToken => delegation_token(&call).await,
         Op::GetLinkTarget => {

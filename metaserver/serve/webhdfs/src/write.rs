@@ -5,6 +5,7 @@ use metafs_frontend::{CommittedView, Freshness, erasure_coding, storage_policy};
 use metafs_hadoop_client::checksum::{BYTES_PER_CRC, is_valid_block_size};
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
 use metafs_namespace::command::{CreateOptions, IfExists, Mutation, QuotaChange, RenameMode};
+use metafs_namespace::erasure_coding::TableChange;
 use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::{ErrorKind, Failure, FsError, Reply, path, xattr};
 
@@ -94,16 +95,20 @@ pub(crate) async fn run(call: Call<'_>) -> Result<Outcome, WebHdfsError> {
                 .await
         }
         Op::SetEcPolicy => {
-            let policy = call.params.get("ecpolicy");
-            check(&call, |view| erasure_coding::check_set(view, &call.caller, &call.path, policy))
+            let name = erasure_coding::name_or_default(call.params.get("ecpolicy"));
+            planned(&call, |view| erasure_coding::set(view, &call.caller, &call.path, Some(&name)))
                 .await
         }
         Op::UnsetEcPolicy => {
-            check(&call, |view| erasure_coding::check_unset(view, &call.caller, &call.path)).await
+            planned(&call, |view| erasure_coding::set(view, &call.caller, &call.path, None)).await
         }
-        Op::DisableEcPolicy => {
-            let policy = call.required("ecpolicy")?;
-            check(&call, |view| erasure_coding::check_disable(view, &call.caller, policy)).await
+        Op::EnableEcPolicy | Op::DisableEcPolicy => {
+            let name = call.required("ecpolicy")?.to_owned();
+            let change = match call.op {
+                Op::EnableEcPolicy => TableChange::Enable(name),
+                _ => TableChange::Disable(name),
+            };
+            planned(&call, |view| erasure_coding::change(view, &call.caller, &change)).await
         }
         Op::AllowSnapshot => snapshots::allow(&call).await,
         Op::DisallowSnapshot => snapshots::disallow(&call).await,
@@ -119,9 +124,6 @@ pub(crate) fn unsupported(op: Op) -> WebHdfsError {
     let name = op.name();
     WebHdfsError::unsupported(match op {
         Op::CreateSymlink => "Symlinks not supported".to_owned(),
-        _ if name.contains("ECPOLICY") => {
-            format!("{name} is not supported: this file system has no erasure coding")
-        }
         _ if name.contains("DELEGATIONTOKEN") => format!(
             "{name} is not supported: this cluster uses simple authentication and issues no \
              delegation tokens"
@@ -263,8 +265,14 @@ async fn check(
 }
 
 async fn set_storage_policy(call: &Call<'_>, name: Option<&str>) -> Result<Outcome, WebHdfsError> {
-    let plan =
-        |view: &CommittedView<'_>| storage_policy::mutation(view, &call.caller, &call.path, name);
+    planned(call, |view| storage_policy::mutation(view, &call.caller, &call.path, name)).await
+}
+
+/// Applies the mutation that `plan` returns, if any.
+async fn planned(
+    call: &Call<'_>,
+    plan: impl Fn(&CommittedView<'_>) -> Result<Option<Mutation>, Failure> + Send,
+) -> Result<Outcome, WebHdfsError> {
     if let Some(mutation) = call.backend().query(Freshness::Linearizable, plan).await? {
         mutate(call, mutation).await?;
     }

@@ -26,6 +26,7 @@ async fn begin_file(cluster: &Cluster, path: String) {
         holder: holder.clone(),
         host: None,
         key: None,
+        ec_policy: None,
     };
     let created = cluster.propose(client(create)).await.reply;
     let Ok(Reply::Opened(status)) = created else { panic!("{created:?}") };

@@ -41,6 +41,7 @@ async fn content_behind_a_cancelled_command_that_brings_a_zone_is_not_logged() {
         holder: holder.clone(),
         host: None,
         key: None,
+        ec_policy: None,
     };
     let inode = cluster.propose(client(create)).await.reply.unwrap().into_opened().unwrap().inode;
     let key = ZoneKey { suite: AES_CTR, name: "key".into() };

@@ -54,6 +54,7 @@ impl Cluster {
             holder: holder(),
             host: None,
             key: None,
+            ec_policy: None,
         });
         let Ok(Reply::Opened(status)) = created else { panic!("{created:?}") };
         let (inode, pipeline) = (status.inode, self.targets(datanodes));

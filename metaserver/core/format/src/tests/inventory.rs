@@ -191,10 +191,12 @@ fn no_stored_or_sent_form_changes_without_a_format_version() {
 }
 
 /// The variants whose `impl Form` writes a tail, or passes that of their content on.
-const VARIANTS_WITH_TAIL: [&str; 15] = [
+const VARIANTS_WITH_TAIL: [&str; 17] = [
     "BlockOp 02 SetSettings",
     "Body 00 File",
+    "Body 01 Directory",
     "Body 02 BlockFile",
+    "Event 00 Create",
     "Mutation 02 Create",
     "Mutation 03 Append",
     "Mutation 32 AppendNewBlock",

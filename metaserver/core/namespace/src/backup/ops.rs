@@ -372,7 +372,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.overlay.set_raw(keys::BLOCK_POOL_KEY, None)?;
         self.forget_pool_history()?;
         let moves = [keys::MOVE_IN_KEY, keys::MOVE_OUT_KEY];
-        for prefix in [keys::CUT_BACK_PREFIX, keys::ROLLING_UPGRADE_KEY].into_iter().chain(moves) {
+        let others = [keys::CUT_BACK_PREFIX, keys::ROLLING_UPGRADE_KEY, keys::EC_POLICIES_KEY];
+        for prefix in others.into_iter().chain(moves) {
             for (key, value) in self.overlay.scan_raw(prefix, usize::MAX)? {
                 self.overlay.set_known_raw(&key, Some(value), None);
             }

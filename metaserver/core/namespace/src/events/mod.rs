@@ -26,6 +26,9 @@ pub enum Event {
         block_size: u64,
         /// Whether the client has allowed to replace a file.
         overwrite: bool,
+        /// Whether it is an erasure-coded file.
+        #[serde(skip)]
+        is_striped: bool,
     },
     Close {
         path: String,

@@ -20,6 +20,7 @@ pub(crate) fn created(path: String, inode: &Inode, time_ms: i64, overwrite: bool
         replication: inode.file().map_or(0, |file| file.replication),
         block_size: inode.file().map_or(0, |file| file.block_size),
         overwrite,
+        is_striped: inode.striping().is_some(),
     }
 }
 

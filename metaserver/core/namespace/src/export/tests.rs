@@ -65,6 +65,7 @@ fn add_block_file(rows: &mut MemoryRows) {
         holder: holder.clone(),
         host: None,
         key: None,
+        ec_policy: None,
     };
     let Reply::Opened(status) = mutate(rows, create).unwrap() else { panic!("not opened") };
     let inode = status.inode;
@@ -98,6 +99,7 @@ fn filled() -> MemoryRows {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     };
     mutate(&mut rows, open).unwrap();
     let attribute = Mutation::SetXAttr {

@@ -16,6 +16,7 @@ pub use self::striped::Striped;
 use crate::acl::AclEntry;
 use crate::acl::row::StoredAcl;
 use crate::blocks::{Blocks, MAX_BLOCKS};
+use crate::erasure_coding::{EcPolicy, StoredScheme};
 use crate::quota::storage_type::{StoredTypeCounts, StoredTypeQuotas};
 use crate::settings::{MAX_INLINE_LIMIT, Settings};
 use crate::snapshots::SnapshotFields;
@@ -144,6 +145,9 @@ pub struct DirectoryBody {
     pub quota: Option<u64>,
     /// Space quota, bytes times replication.
     pub space_quota: Option<u64>,
+    /// See [`Inode::scheme`].
+    #[serde(skip)]
+    pub scheme: StoredScheme,
 }
 
 /// Recursive counts.
@@ -186,6 +190,7 @@ impl Inode {
                 // The root of HDFS has this quota too. It is too large to matter.
                 quota: Some(i64::MAX as u64),
                 space_quota: None,
+                scheme: Default::default(),
             }),
         }
     }
@@ -287,6 +292,7 @@ impl Inode {
             Body::Directory(directory) => {
                 let Usage { directories, files, length, space } = directory.below;
                 directory.children < u32::MAX / 2
+                    && self.ec_policy().is_none_or(EcPolicy::is_valid)
                     && [directories, files, length, space].iter().all(|count| *count < MAX_NUMBER)
             }
         };

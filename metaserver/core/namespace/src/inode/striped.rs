@@ -5,6 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Body, FileBody, Inode};
+use crate::erasure_coding::{Codec, EcPolicy};
 use crate::striping::Striping;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,12 +14,14 @@ pub struct Striped {
     /// The parity bytes of all groups, at their recorded lengths. Any group can be short, so the
     /// file's length does not determine them.
     pub parity: u64,
+    /// Only statuses need it, so the holder of a snapshot's group has the default.
+    pub codec: Codec,
 }
 
 impl Striped {
     /// For a file without groups.
-    pub fn boxed(striping: Striping) -> Box<Self> {
-        Box::new(Self { striping, parity: 0 })
+    pub fn of(EcPolicy { codec, striping }: EcPolicy) -> Box<Self> {
+        Box::new(Self { striping, parity: 0, codec })
     }
 }
 

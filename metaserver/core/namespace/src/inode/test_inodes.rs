@@ -11,6 +11,7 @@ pub(crate) fn directory(permission: u16) -> Inode {
             below: Usage::default(),
             quota: None,
             space_quota: None,
+            scheme: Default::default(),
         }),
     )
 }

@@ -9,6 +9,7 @@ use metafs_format::{Form, Format};
 
 use super::kinds::{Kind, Scope};
 use crate::blocks::FileBlock;
+use crate::erasure_coding::PolicyTable;
 use crate::error::RowsError;
 use crate::features::{ERASURE_CODING, FULL_CHARGES};
 use crate::inode::{Dentry, Inode};
@@ -147,6 +148,13 @@ pub(super) fn block(row: &Input<'_>) -> Decoded {
     let block = row.form::<FileBlock>()?.filter(|_| row.format.has(ERASURE_CODING));
     let is_plausible = block.is_none_or(|block| block.has_plausible_striping());
     row.ensure(is_plausible, "an impossible group").map(|()| Row::Raw)
+}
+
+pub(super) fn ec_policies(row: &Input<'_>) -> Decoded {
+    row.ensure(row.rest.is_empty(), "key length")?;
+    let PolicyTable { entries } = row.form()?.unwrap_or_default();
+    let is_valid = entries.iter().all(|entry| entry.policy.is_valid());
+    row.ensure(is_valid, "an invalid policy").map(|()| Row::Raw)
 }
 
 pub(super) fn kept(row: &Input<'_>) -> Decoded {

@@ -12,8 +12,8 @@ use crate::block_backup::Era;
 use crate::blocks::block_ids::Jump;
 use crate::blocks::{BlockOwner, BlockPool};
 use crate::features::{
-    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, MOVE_IN, MOVE_OUT, POLICIES, ROLLING_UPGRADE,
-    SETTINGS_IN_BACKUP, SNAPSHOTS, TIERS, UNDELETE, ZONES,
+    BLOCK_BACKUP, BLOCK_FLOOR, CUT_BACK, ERASURE_CODING, MOVE_IN, MOVE_OUT, POLICIES,
+    ROLLING_UPGRADE, SETTINGS_IN_BACKUP, SNAPSHOTS, TIERS, UNDELETE, ZONES,
 };
 use crate::move_in::MoveIn;
 use crate::move_out::MoveOut;
@@ -158,6 +158,8 @@ kinds! {
         POLICY_PART_PREFIX = b"\x00policypart", Backup(decode::by_id::<Part>), since POLICIES;
         /// Prefix of the numbered parts that were sent last.
         STAGED_POLICY_PREFIX = b"\x00policystaged", Cluster;
+        /// Key of [`crate::erasure_coding::PolicyTable`].
+        EC_POLICIES_KEY = b"\x00ecpolicies", Backup(decode::ec_policies), since ERASURE_CODING;
         /// Key of the sealed [`crate::tokens::token_keys::Keys`].
         SEALED_KEYS_KEY = b"\x00sealed", Cluster;
         /// Prefix of the keys of `keys::token`.

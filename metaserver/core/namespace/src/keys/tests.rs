@@ -71,6 +71,7 @@ fn directory() -> Inode {
             below: Usage { directories: 0, files: 1, length: 300, space: 900 },
             quota: Some(10),
             space_quota: None,
+            scheme: Default::default(),
         }),
         ..file()
     }

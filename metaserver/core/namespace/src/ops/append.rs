@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 
+use super::create::Wishes;
 use super::leases::{OpenAttempt, check_holder};
 use super::{fail, ids, verify_inline};
 use crate::batch::{Actor, Batch};
@@ -45,7 +46,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let Some(inode) = resolved.target().cloned() else {
             return match create {
                 Some(options) => {
-                    self.create(actor, path, options, &Bytes::new(), Some(holder), None)
+                    self.create(actor, path, options, &Bytes::new(), Some(holder), Wishes::PLAIN)
                 }
                 None => fail(
                     ErrorKind::FileNotFound,

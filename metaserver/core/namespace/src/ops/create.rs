@@ -13,7 +13,7 @@ use crate::error::{ErrorKind, Failure, FsError};
 use crate::events::Event;
 use crate::events::ops::created;
 use crate::inode::layout::Layout;
-use crate::inode::{FileBody, OpenFile};
+use crate::inode::{FileBody, OpenFile, Striped};
 use crate::keys;
 use crate::path;
 use crate::path::resolve::resolve_path;
@@ -38,6 +38,18 @@ pub(crate) fn verify_replication(path: &str, replication: u16) -> Result<(), FsE
     ))
 }
 
+/// The fields of [`crate::Mutation::Create`] that say how the client writes the bytes.
+#[derive(Clone, Copy)]
+pub(crate) struct Wishes<'a> {
+    pub key: Option<&'a NewKey>,
+    pub ec_policy: Option<u8>,
+}
+
+impl Wishes<'_> {
+    /// Neither encrypted nor striped.
+    pub const PLAIN: Self = Self { key: None, ec_policy: Some(0) };
+}
+
 impl<R: Rows + ?Sized> Batch<'_, R> {
     /// Creates a file. With a `holder` it stays open for writing.
     pub(crate) fn create(
@@ -47,7 +59,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         options: &CreateOptions,
         content: &Bytes,
         holder: Option<&String>,
-        key: Option<&NewKey>,
+        Wishes { key, ec_policy }: Wishes<'_>,
     ) -> Result<Reply, Failure> {
         path::check_length("create", path)?;
         path::check_create(path)?;
@@ -93,6 +105,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             None if !options.create_parent => resolved.verify_parent()?,
             None => {}
         }
+        let ec_policy = self.ec_policy_of_new(&resolved, ec_policy, size)?;
         let zone = zones::nearest(&resolved.inodes).cloned();
         if zone.is_some() && holder.is_none() {
             return Err(zones::no_inline_content(path).into());
@@ -111,9 +124,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.verify_inline_bytes(actor, owner, (content.len() as u64).saturating_sub(freed))?;
         let file = FileBody {
             length: content.len() as u64,
-            replication: options.replication,
+            replication: if ec_policy.is_some() { 1 } else { options.replication },
             block_size: options.block_size,
-            striped: None,
+            striped: ec_policy.map(Striped::of),
             lease: holder.map(|holder| OpenFile {
                 holder: holder.as_str().into(),
                 append: false,

@@ -188,6 +188,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                         below: added,
                         quota: None,
                         space_quota: None,
+                        scheme: Default::default(),
                     })
                 }
             };

@@ -31,6 +31,7 @@ use crate::inode::{Dentry, Inode};
 use crate::keys;
 use crate::path;
 use crate::path::resolve::USUAL_DEPTH;
+use crate::permission::check_superuser;
 use crate::quota::usage::Delta;
 use crate::reply::Reply;
 use crate::rows::Rows;
@@ -101,11 +102,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.mkdirs(actor, path, (*permission, *unmasked), *create_parent)
             }
             Mutation::PutFile { path, options, content } => {
-                self.create(actor, path, options, content, None, None)
+                self.create(actor, path, options, content, None, create::Wishes::PLAIN)
             }
-            Mutation::Create { path, options, holder, host, key } => {
+            Mutation::Create { path, options, holder, host, key, ec_policy } => {
+                let wishes = create::Wishes { key: key.as_deref(), ec_policy: *ec_policy };
                 let reply =
-                    self.create(actor, path, options, &Bytes::new(), Some(holder), key.as_deref())?;
+                    self.create(actor, path, options, &Bytes::new(), Some(holder), wishes)?;
                 self.opened_from(*host, reply)
             }
             Mutation::Append { path, holder, create, host } => {
@@ -155,6 +157,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.set_rolling_upgrade(actor, *in_progress)
             }
             Mutation::CreateZone { path, key } => self.create_zone(actor, path, key),
+            Mutation::SetEcPolicy { path, policy } => {
+                self.set_ec_policy(actor, path, policy.as_deref())
+            }
+            Mutation::ChangeEcPolicies(change) => {
+                check_superuser(actor.effective, None)?;
+                self.change_ec_policies(change).map(|()| Reply::Done)
+            }
             Mutation::Snapshot(op) => self.change_snapshots(actor, op),
             Mutation::Undelete(request) => {
                 self.undelete(actor, request).and_then(|reply| self.outdate_checks(reply))

@@ -30,6 +30,7 @@ macro_rules! paths {
             | Mutation::SetTimes { path, .. }
             | Mutation::SetReplication { path, .. }
             | Mutation::SetStoragePolicy { path, .. }
+            | Mutation::SetEcPolicy { path, .. }
             | Mutation::SetQuota { path, .. }
             | Mutation::SetTypeQuota { path, .. }
             | Mutation::ModifyAcl { path, .. }
@@ -58,6 +59,7 @@ macro_rules! paths {
             | Mutation::SyncBlock { .. }
             | Mutation::NewGenerationStamp { .. }
             | Mutation::UpdatePipeline { .. }
+            | Mutation::ChangeEcPolicies(_)
             | Mutation::SetRollingUpgrade { .. } => [None, None],
         }
         .into_iter()

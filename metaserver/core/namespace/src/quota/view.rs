@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::caller::Caller;
+use crate::erasure_coding::nearest;
 use crate::error::{ErrorKind, Failure};
 use crate::inode::Inode;
 use crate::path::resolve::not_found;
@@ -28,7 +29,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
             if inode.is_directory() {
                 self.check_target(caller, resolved, Access::READ_EXECUTE)?;
             }
-            Ok(summarize(inode, resolved.version()))
+            let scheme = nearest(&resolved.inodes);
+            Ok(ContentSummary { scheme, ..summarize(inode, resolved.version()) })
         })
     }
 
@@ -77,5 +79,6 @@ fn summarize(inode: &Inode, chain: &[Arc<Inode>]) -> ContentSummary {
         type_quotas: inode.type_quotas.all(),
         consumed_by_type: consumed_by_type(chain),
         in_snapshots: inode.snapshots.get().held.of_entries(),
+        scheme: inode.scheme(),
     }
 }

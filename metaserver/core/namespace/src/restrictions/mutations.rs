@@ -4,6 +4,7 @@ use super::{Action, Restriction};
 use crate::acl::AclChange;
 use crate::batch::Batch;
 use crate::command::Mutation;
+use crate::erasure_coding::TableChange;
 use crate::error::Failure;
 use crate::features::UPGRADE_IN_SAFE_MODE;
 use crate::rows::Rows;
@@ -59,6 +60,14 @@ fn rejected_action(mutation: &Mutation) -> Option<(&'static str, &str)> {
             AclChange::RemoveDefault => ("remove default ACL entries on ", path),
             AclChange::Remove => ("remove ACL on ", path),
             AclChange::Set(_) => ("set ACL on ", path),
+        },
+        SetEcPolicy { path, policy: None } => ("unset erasure coding policy on ", path),
+        SetEcPolicy { path, .. } => ("set erasure coding policy on ", path),
+        ChangeEcPolicies(change) => match &**change {
+            TableChange::Add(_) => ("add erasure coding policy", ""),
+            TableChange::Enable(name) => ("enable erasure coding policy ", name),
+            TableChange::Disable(name) => ("disable erasure coding policy ", name),
+            TableChange::Remove(name) => ("remove erasure coding policy ", name),
         },
         CreateZone { path, .. } => ("create encryption zone on ", path),
         SetXAttr { path, .. } => ("set XAttr on ", path),

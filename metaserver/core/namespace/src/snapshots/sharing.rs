@@ -23,8 +23,9 @@ pub fn is_holder(inode: u64) -> bool {
 /// Returns the holder for a block.
 pub(crate) fn holder(row: &FileBlock) -> Inode {
     let block = row.block;
-    let striped =
-        row.striping.map(|striping| Box::new(Striped { striping, parity: row.parity_bytes() }));
+    let striped = row.striping.map(|striping| {
+        Box::new(Striped { striping, parity: row.parity_bytes(), codec: Default::default() })
+    });
     let file =
         FileBody { length: block.length, replication: 1, block_size: 1, lease: None, striped };
     Inode {

@@ -56,6 +56,7 @@ fn waits_for_events(mutation: &Mutation, counts_all: bool) -> bool {
         | Mutation::SetOwner { .. }
         | Mutation::SetTimes { .. }
         | Mutation::SetReplication { .. }
+        | Mutation::SetEcPolicy { .. }
         | Mutation::RemoveXAttr { .. } => may_count(0),
         Mutation::Concat { target, .. } => counts_all || target.len() > FREE_EVENT_BYTES,
         // The request does not tell the size of these events.

@@ -12,7 +12,7 @@ use crate::permission::{Checks, Subject, find_denial};
 use crate::rows::Rows;
 
 impl<R: Rows + ?Sized> View<'_, R> {
-    /// The root and the inode of each name of the real path, with their storage policies in force.
+    /// The root and the inode of each name of the real path, with their policies in force.
     ///
     /// # Errors
     /// AccessControl.
@@ -23,9 +23,12 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ) -> Result<Vec<Option<Arc<Inode>>>, Failure> {
         self.at(caller, path, |resolved| {
             let (mut chain, mut policy, mut zone) = (Vec::new(), 0, None);
+            let mut scheme = None;
             for inode in &resolved.inodes {
                 let inode = inode.inheriting(if inode.is_dot_snapshot() { 0 } else { policy });
-                let inode = self.with_encryption(inode, zone.as_ref(), path)?;
+                let inode =
+                    self.with_encryption(inode.under_scheme(scheme), zone.as_ref(), path)?;
+                scheme = inode.scheme().or(scheme);
                 zone = inode.encryption.as_ref().map(|it| it.zone.clone());
                 policy = inode.storage_policy;
                 chain.push(Some(inode));
@@ -54,6 +57,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             Some(after.as_bytes()),
             limit,
         )?;
+        let page = page.under_scheme(directory.scheme());
         self.with_keys(page, directory.encryption.as_ref().map(|it| &it.zone), path)
     }
 

@@ -7,6 +7,7 @@ use metafs_format::Format;
 
 use super::View;
 use crate::caller::Caller;
+use crate::erasure_coding::{Scheme, nearest};
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::inode::Inode;
 use crate::path;
@@ -43,6 +44,17 @@ impl Page {
     /// The inodes of a directory's entries, for [`View::page_in`].
     pub fn inodes(&self) -> &[Arc<Inode>] {
         self.children.inodes.get(self.range.clone()).unwrap_or_default()
+    }
+
+    /// Shows the scheme that subdirectories inherit. The cache must not keep it, because it can
+    /// change above the directory.
+    #[inline]
+    pub(super) fn under_scheme(self, scheme: Option<Scheme>) -> Self {
+        if scheme.is_none() || !self.inodes().iter().any(|inode| inode.inherits_scheme()) {
+            return self;
+        }
+        let inodes = Vec::from_iter(self.inodes().iter().map(|it| it.clone().under_scheme(scheme)));
+        Self { range: 0..inodes.len(), children: Children::new(inodes), ..self }
     }
 
     /// Encodes the page. All callers must pass the same function: the bytes are kept for as long as
@@ -105,7 +117,8 @@ impl<R: Rows + ?Sized> View<'_, R> {
             // Each snapshot has its own version of the directory above `.snapshot`.
             let replaced =
                 if resolved.target().is_some_and(|it| it.is_dot_snapshot()) { 2 } else { 0 };
-            let zone = self.zone_key(&resolved.inodes[..resolved.inodes.len() - replaced])?;
+            let above = &resolved.inodes[..resolved.inodes.len() - replaced];
+            let (page, zone) = (page.under_scheme(nearest(above)), self.zone_key(above)?);
             self.with_keys(page, zone.as_ref(), path).map(Some)
         })
     }

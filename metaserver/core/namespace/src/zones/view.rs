@@ -6,6 +6,7 @@ use bytes::Bytes;
 
 use super::{Encryption, Zone, ZoneKey, ZonePage, key_xattr, nearest, rules};
 use crate::caller::Caller;
+use crate::erasure_coding;
 use crate::error::{Failure, RowsError};
 use crate::inode::Inode;
 use crate::keys::{self, table};
@@ -129,7 +130,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(Some(rules::zone_key(zone, &self.key_value(zone)?)?))
     }
 
-    /// The inode of the path `given`, with its storage policy in force and its encryption.
+    /// The inode of the path `given`, with its policies in force and its encryption.
     #[inline]
     pub(crate) fn shown(
         &self,
@@ -138,7 +139,9 @@ impl<R: Rows + ?Sized> View<'_, R> {
     ) -> Result<Option<Arc<Inode>>, Failure> {
         let Some(inode) = at.target() else { return Ok(None) };
         let above = self.zone_key(at.ancestors())?;
-        self.with_encryption(inode.inheriting(at.storage_policy()), above.as_ref(), given).map(Some)
+        let scheme = erasure_coding::nearest(&at.inodes);
+        let inode = inode.inheriting(at.storage_policy()).under_scheme(scheme);
+        self.with_encryption(inode, above.as_ref(), given).map(Some)
     }
 
     /// Sets [`Inode::encryption`] for an inode whose directory is in the zone `above`. A client has

@@ -21,6 +21,7 @@ fn prepare_in(mut fs: Fs, path: &str) -> (Fs, Adoption) {
         holder: "m".into(),
         host: None,
         key: None,
+        ec_policy: None,
     });
     let temporary = fs.status(path).unwrap().inode;
     let Reply::BlockAdded(added) = fs.must(Mutation::AddBlock {

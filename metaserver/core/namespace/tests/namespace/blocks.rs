@@ -40,6 +40,7 @@ pub fn create(fs: &mut Fs, path: &str) -> u64 {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     }))
 }
 
@@ -453,6 +454,7 @@ fn huge_block_sizes_do_not_overflow_the_counters() {
             holder: "c".into(),
             host: None,
             key: None,
+            ec_policy: None,
         }))
     };
     let inode = create(&mut fs, "/max", u64::MAX);

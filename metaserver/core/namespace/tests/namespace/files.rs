@@ -12,6 +12,7 @@ fn create(path: &str, holder: &str) -> Mutation {
         holder: holder.into(),
         host: None,
         key: None,
+        ec_policy: None,
     }
 }
 

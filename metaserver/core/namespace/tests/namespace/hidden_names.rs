@@ -66,6 +66,7 @@ fn mutations(at: &str) -> Vec<Mutation> {
                 holder: holder(),
                 host: None,
                 key: None,
+                ec_policy: None,
             },
             Mutation::Append {
                 path: path(),
@@ -155,6 +156,7 @@ fn a_quota_does_not_tell_a_writer_where_its_file_was_moved() {
         holder: holder.clone(),
         host: None,
         key: None,
+        ec_policy: None,
     };
     fs.as_user("bob", create).unwrap();
     let inode = fs.status(&path).unwrap().inode;

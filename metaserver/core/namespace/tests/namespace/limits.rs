@@ -114,6 +114,7 @@ fn names_of_lease_holders_have_a_limit() {
             holder: holder.clone(),
             host: None,
             key: None,
+            ec_policy: None,
         },
         Mutation::Abandon { path: "/f".into(), inode: 1, holder },
     ] {
@@ -239,6 +240,7 @@ fn files_without_a_path_are_not_found_by_id() {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     });
     let inode = fs.status(&file).unwrap().inode;
     fs.must(rename("/a", &format!("{}/a", deep("b")), RenameMode::NoReplace));

@@ -8,6 +8,7 @@ mod backup_moves;
 mod blocks;
 mod check;
 mod differences;
+mod ec_policies;
 mod events;
 mod files;
 mod follow;

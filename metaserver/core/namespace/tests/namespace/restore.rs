@@ -53,6 +53,7 @@ fn source() -> Fs {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     });
     fs.must(Mutation::Delete { path: "/gone".into(), recursive: true });
     fs
@@ -71,16 +72,16 @@ pub fn step(fs: &mut Fs, number: u64, action: RestoreAction) -> Result<Reply, Fs
     fs.apply(Op::Restore(RestoreStep { number, cursor, action }))
 }
 
-/// A cluster of format 4 that has begun a restore, and has loaded the rows of `source`.
+/// A cluster of format 4 or later that has begun a restore, and has loaded the rows of `source`.
 pub fn loaded(source: &Fs) -> Fs {
     let settings = settings(1, TablestoreMode::Recovery, OnRecovered::AsyncUpload);
-    let mut fs = Fs::formed(Some(Format::V4), settings);
+    let mut fs = Fs::formed(Some(source.view().format().max(Format::V4)), settings);
     step(&mut fs, 0, RestoreAction::Begin { afresh: false }).unwrap();
     step(&mut fs, 1, RestoreAction::Fresh(backup(source).0)).unwrap();
     fs
 }
 
-/// A writable cluster of format 4 that was restored from a backup of `source`.
+/// A writable cluster that was restored from a backup of `source`.
 pub fn restored(source: &Fs) -> Fs {
     let mut fs = loaded(source);
     step(&mut fs, 2, RestoreAction::Complete(backup(source).1)).unwrap();
@@ -346,6 +347,7 @@ fn restores_from_another_backup_start_afresh() {
         holder: "d".into(),
         host: None,
         key: None,
+        ec_policy: None,
     });
     let (others, _) = backup(&other);
     for together in [false, true] {

@@ -355,6 +355,7 @@ impl Step {
                 holder: holder(&by),
                 host: None,
                 key: None,
+                ec_policy: None,
             },
             Action::Append(path, by, create) => Mutation::Append {
                 path,

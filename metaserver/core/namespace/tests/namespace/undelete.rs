@@ -159,6 +159,7 @@ fn each_overwritten_version_is_kept_but_no_temporary_file_of_a_server() {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     });
     fs.must(put("/.metafs-move-7", ""));
     fs.must(delete("/.metafs-move-7", false));
@@ -471,6 +472,7 @@ pub fn history() -> impl Iterator<Item = Command> {
             holder: "c".into(),
             host: None,
             key: None,
+            ec_policy: None,
         },
         delete("/p/t", true),
         delete("/p", false),

@@ -62,6 +62,7 @@ fn create(path: &str) -> Mutation {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     }
 }
 

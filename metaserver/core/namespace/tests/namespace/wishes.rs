@@ -97,6 +97,7 @@ fn settings_that_omit_a_long_lease_limit_close_no_file_at_once() {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     });
     fs.now += HOUR_MS;
     set(&mut fs, Settings::default());
@@ -263,6 +264,7 @@ fn a_drill_deletes_no_kept_tree_or_checkpoint_and_closes_no_file() {
         holder: "c".into(),
         host: None,
         key: None,
+        ec_policy: None,
     });
     let mut fs = Fs::formed(Some(Format::V5), inheriting(in_mode(Recovery), &[]));
     load(&mut fs, &source);

@@ -35,7 +35,14 @@ fn create(path: &str, key: Option<(&str, u8)>) -> Mutation {
     let key =
         key.map(|(name, it)| Box::new(NewKey { name: name.into(), file: file_key(name, it) }));
     let options = CreateOptions { if_exists: IfExists::Overwrite, ..options() };
-    Mutation::Create { path: path.into(), options, holder: "c".into(), host: None, key }
+    Mutation::Create {
+        path: path.into(),
+        options,
+        holder: "c".into(),
+        host: None,
+        key,
+        ec_policy: None,
+    }
 }
 
 fn append(path: &str) -> Mutation {

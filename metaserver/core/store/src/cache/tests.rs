@@ -65,7 +65,13 @@ fn reader<'a>(cache: &'a Cache, rows: &'a MemoryRows) -> Reader<'a> {
 
 fn directory(number: u64) -> Inode {
     let (children, below) = (WIDTH as u32, Default::default());
-    let body = Body::Directory(DirectoryBody { children, below, quota: None, space_quota: None });
+    let body = Body::Directory(DirectoryBody {
+        children,
+        below,
+        quota: None,
+        space_quota: None,
+        scheme: Default::default(),
+    });
     Inode { body, ..test_file(ROOT + 1 + number, ROOT, &format!("hour={number}"), "hdfs") }
 }
 

@@ -38,8 +38,8 @@ const WEBHDFS: &[Row] = &[
         "storagepolicy=HOT", Place::TREES, None),
     ("SETECPOLICY UNSETECPOLICY", "ecpolicy=replication", &[Bottom], None),
     ("GETLINKTARGET", "", &[Inline], Some("not a symbolic link")),
-    ("CREATESYMLINK ENABLEECPOLICY", "", &[New], Some("not supported")),
-    ("SETQUOTA SETQUOTABYSTORAGETYPE DISABLEECPOLICY ALLOWSNAPSHOT DISALLOWSNAPSHOT",
+    ("CREATESYMLINK", "", &[New], Some("not supported")),
+    ("SETQUOTA SETQUOTABYSTORAGETYPE ENABLEECPOLICY DISABLEECPOLICY ALLOWSNAPSHOT DISALLOWSNAPSHOT",
         "storagespacequota=9&storagetype=DISK&ecpolicy=RS-6-3-1024k", &[Bottom], SUPERUSERS),
 ];
 

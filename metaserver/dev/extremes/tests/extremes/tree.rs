@@ -206,6 +206,7 @@ impl Builder<'_> {
     }
 
     fn fill_bottom(&self) {
+        self.change(Mutation::SetEcPolicy { path: TOP.into(), policy: Some("replication".into()) });
         for number in 0..self.shape.width {
             self.put(format!("{TOP}/{0}/{0}", self.shape.numbered(number)));
             self.mkdirs("hdfs", &format!("/user/{number}/.Trash"));
@@ -234,10 +235,17 @@ impl Builder<'_> {
 
     fn open(&self, name: &str) -> u64 {
         let (path, holder) = (format!("{TOP}/{name}"), HOLDER.into());
-        self.change(Mutation::Create { path, options: OPTIONS, holder, host: None, key: None })
-            .into_opened()
-            .unwrap()
-            .inode
+        self.change(Mutation::Create {
+            path,
+            options: OPTIONS,
+            holder,
+            host: None,
+            key: None,
+            ec_policy: None,
+        })
+        .into_opened()
+        .unwrap()
+        .inode
     }
 
     /// Returns the last one.

@@ -141,6 +141,7 @@ impl Listed {
             has_acl: false,
             is_snapshottable: false,
             storage_policy: 0,
+            ec_policy: None,
             ..status
         };
         Self { parent: parent.to_owned(), status, number, is_deleted: false }

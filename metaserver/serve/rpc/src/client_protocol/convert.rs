@@ -11,6 +11,7 @@ use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::xattr::{XAttr, XAttrName, XAttrNamespace};
 use metafs_namespace::zones::{Encryption, PROTOCOL_VERSION};
 
+use crate::ec_policy::to_proto;
 use crate::proto::hdfs::acl_entry_proto::{AclEntryScopeProto as Scope, AclEntryTypeProto as Type};
 use crate::proto::hdfs::hdfs_file_status_proto::FileType;
 use crate::proto::hdfs::x_attr_proto::XAttrNamespaceProto as Namespace;
@@ -42,9 +43,12 @@ pub(super) fn shown_status(found: FileStatus, format: Format) -> HdfsFileStatusP
     status(FileStatus { storage_policy: shown_policy(found.storage_policy, format), ..found })
 }
 
-/// Returns the flags HAS_ACL, HAS_CRYPT and SNAPSHOT_ENABLED of a status.
-pub(super) fn flags(has_acl: bool, is_in_zone: bool, is_snapshottable: bool) -> u32 {
-    u32::from(has_acl) | u32::from(is_in_zone) << 1 | u32::from(is_snapshottable) << 3
+/// Returns the flags HAS_ACL, HAS_CRYPT, HAS_EC and SNAPSHOT_ENABLED of a status.
+pub(super) fn flags(has_acl: bool, is_in_zone: bool, has_ec: bool, is_snapshottable: bool) -> u32 {
+    u32::from(has_acl)
+        | u32::from(is_in_zone) << 1
+        | u32::from(has_ec) << 2
+        | u32::from(is_snapshottable) << 3
 }
 
 /// Returns what a client needs to decrypt a file; `None`: it gets the bytes as they are stored.
@@ -80,6 +84,7 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         snapshot: _,
         storage_policy,
         encryption,
+        ec_policy,
     } = status;
     let kind = match kind {
         Kind::Directory => FileType::IsDir,
@@ -100,7 +105,8 @@ pub(super) fn status(status: FileStatus) -> HdfsFileStatusProto {
         children_num: Some(i32::try_from(children).unwrap_or(i32::MAX)),
         storage_policy: Some(storage_policy.into()),
         file_encryption_info: encryption_info(encryption.as_deref()).map(Box::new),
-        flags: Some(flags(has_acl, encryption.is_some(), is_snapshottable)),
+        ec_policy: ec_policy.map(to_proto).map(Box::new),
+        flags: Some(flags(has_acl, encryption.is_some(), ec_policy.is_some(), is_snapshottable)),
         ..HdfsFileStatusProto::default()
     }
 }
@@ -120,7 +126,7 @@ pub(super) fn content_summary(summary: &ContentSummary) -> ContentSummaryProto {
         snapshot_directory_count: Some(summary.in_snapshots.directories),
         snapshot_space_consumed: Some(summary.in_snapshots.space),
         type_quota_infos: type_quotas(summary),
-        erasure_coding_policy: Some(erasure_coding::name_in(summary).to_owned()),
+        erasure_coding_policy: Some(erasure_coding::name_in(summary)),
     }
 }
 

@@ -8,6 +8,7 @@ use metafs_namespace::{Format, Page};
 
 use super::convert::{encryption_info, flags, shown_policy};
 use super::encoder::Encoder;
+use crate::ec_policy::to_proto;
 use crate::proto::hdfs::hdfs_file_status_proto::FileType;
 
 /// Usual size of an encoded status in bytes.
@@ -69,13 +70,23 @@ pub(super) fn put_status(
         out.message(15, &info);
     }
     out.number(16, shown_policy(inode.storage_policy, format).into());
-    let flags = flags(inode.acl.is_some(), inode.encryption.is_some(), inode.is_snapshottable());
+    let ec_policy = inode.ec_policy();
+    if let Some(policy) = ec_policy {
+        out.message(17, &to_proto(policy));
+    }
+    let flags = flags(
+        inode.acl.is_some(),
+        inode.encryption.is_some(),
+        ec_policy.is_some(),
+        inode.is_snapshottable(),
+    );
     out.number(18, flags.into());
     out.end_message(start);
 }
 
 #[cfg(test)]
 mod tests {
+    use metafs_namespace::erasure_coding::{EcPolicy, Scheme};
     use metafs_namespace::inode::{Body, DirectoryBody, FileBody, Usage};
     use metafs_namespace::reply::FileStatus;
     use proptest::prelude::*;
@@ -91,9 +102,16 @@ mod tests {
         let file = any::<(u64, u16, u64)>().prop_map(|(length, replication, block_size)| {
             Body::File(FileBody { length, replication, block_size, lease: None, striped: None })
         });
-        let directory = any::<u32>().prop_map(|children| {
+        let directory = (any::<u32>(), 0..3_u8).prop_map(|(children, id)| {
+            let scheme = EcPolicy::built_in(id).map(Scheme::Striped).into();
             let below = Usage::default();
-            Body::Directory(DirectoryBody { children, below, quota: None, space_quota: None })
+            Body::Directory(DirectoryBody {
+                children,
+                below,
+                quota: None,
+                space_quota: None,
+                scheme,
+            })
         });
         prop_oneof![file, directory]
     }

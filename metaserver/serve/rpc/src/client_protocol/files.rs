@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use metafs_frontend::new_file::{NewFile, Start, require_existing, writer_host};
 use metafs_frontend::replicas::mover;
-use metafs_frontend::{erasure_coding, storage_policy};
+use metafs_frontend::storage_policy;
 use metafs_hadoop_client::token::Mode;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{Block, FileBlocks};
@@ -16,6 +16,7 @@ use metafs_namespace::zones::PROTOCOL_VERSION;
 use metafs_namespace::{Action, ErrorKind, FsError, Reply, path};
 
 use super::blocks::{self, opened_inode};
+use super::erasure_coding;
 use super::located::Locator;
 use super::{convert, new_stamp};
 use crate::call::{Call, CallResult, decode, encode};
@@ -32,6 +33,7 @@ use crate::proto::hdfs::{
 const CREATE: u32 = 1;
 const OVERWRITE: u32 = 2;
 const NEW_BLOCK: u32 = 32;
+const SHOULD_REPLICATE: u32 = 128;
 
 pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let CreateRequestProto {
@@ -51,9 +53,11 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let path = path::normalize_file(&src)?;
     call.set_audit_path(&path);
     call.set_audit_status(&path);
-    if let Some(policy) = ec_policy_name.filter(|name| !name.is_empty()) {
-        erasure_coding::check_name(&policy)?;
-    }
+    let ec_policy = match (ec_policy_name.as_deref().unwrap_or(""), create_flag & SHOULD_REPLICATE)
+    {
+        ("", 0) => None,
+        (name, flag) => Box::pin(erasure_coding::of_create(call, name, flag != 0)).await?,
+    };
     let find = |name: String| {
         call.backend().applied(|view| Ok(storage_policy::find(&name, view.format())?))
     };
@@ -74,8 +78,13 @@ pub(super) async fn create(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let file = NewFile { path, options, start: Start::Open { holder, host } };
     let (caller, settings) = (call.caller()?, &**call.settings()?);
     let can_encrypt = crypto_protocol_version.contains(&PROTOCOL_VERSION);
-    let create =
-        file.create_for_client(call.backend(), (&*caller, settings), call.retry_id(), can_encrypt);
+    let create = file.create_for_client(
+        call.backend(),
+        (&*caller, settings),
+        call.retry_id(),
+        can_encrypt,
+        ec_policy,
+    );
     let mut status = create.await?;
     if let Some(policy) = policy {
         set_first_policy(call, &mut status, policy).await?;

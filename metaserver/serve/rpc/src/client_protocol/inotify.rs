@@ -86,6 +86,7 @@ fn event(event: Event) -> EventProto {
             replication,
             block_size,
             overwrite,
+            is_striped,
         } => {
             let kind = if is_directory { INodeType::ITypeDirectory } else { INodeType::ITypeFile };
             let create = CreateEventProto {
@@ -99,7 +100,7 @@ fn event(event: Event) -> EventProto {
                 symlink_target: None,
                 overwrite: Some(overwrite),
                 default_block_size: Some(signed(block_size)),
-                erasure_coded: (!is_directory).then_some(false),
+                erasure_coded: (!is_directory).then_some(is_striped),
             };
             typed(EventType::EventCreate, &create)
         }

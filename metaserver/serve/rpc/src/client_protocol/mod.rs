@@ -161,15 +161,15 @@ method_table! {
         "listReencryptionStatus" => zones::reencryptions,
 
         // Erasure coding
-        "getErasureCodingPolicy" audit "getErasureCodingPolicy" => read::erasure_coding_policy,
-        "getErasureCodingPolicies" => cluster::empty_response,
-        "getErasureCodingCodecs" => cluster::empty_response,
+        "getErasureCodingPolicy" audit "getErasureCodingPolicy" => erasure_coding::get,
+        "getErasureCodingPolicies" => erasure_coding::policies,
+        "getErasureCodingCodecs" => erasure_coding::codecs,
         "setErasureCodingPolicy" audit "setErasureCodingPolicy" => erasure_coding::set,
         "unsetErasureCodingPolicy" audit "unsetErasureCodingPolicy" => erasure_coding::unset,
-        "addErasureCodingPolicies" => unsupported(NO_ERASURE_CODING),
-        "removeErasureCodingPolicy" => unsupported(NO_ERASURE_CODING),
-        "enableErasureCodingPolicy" => unsupported(NO_ERASURE_CODING),
-        "disableErasureCodingPolicy" => erasure_coding::disable,
+        "addErasureCodingPolicies" audit "addErasureCodingPolicies" => erasure_coding::add,
+        "removeErasureCodingPolicy" audit "removeErasureCodingPolicy" => erasure_coding::remove,
+        "enableErasureCodingPolicy" audit "enableErasureCodingPolicy" => erasure_coding::enable,
+        "disableErasureCodingPolicy" audit "disableErasureCodingPolicy" => erasure_coding::disable,
         "getECTopologyResultForPolicies" => erasure_coding::verify_topology,
     }
 }
@@ -177,7 +177,6 @@ method_table! {
 // Reasons in the messages of [`unsupported`], which start with the name of the method.
 const NO_CACHE: &str = "is not supported: there is no centralized cache";
 const NO_REENCRYPTION: &str = "is not supported: copy the files to give them new keys";
-const NO_ERASURE_CODING: &str = "is not supported: this file system has no erasure coding";
 
 /// Returns the error of a method that HDFS has and metafs does not.
 async fn unsupported(call: &mut Call<'_>, _request: &[u8], reason: &'static str) -> CallResult {

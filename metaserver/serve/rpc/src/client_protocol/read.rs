@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use futures::future::Either;
-use metafs_frontend::{CommittedView, Freshness, counts, erasure_coding, hold_memory, snapshots};
+use metafs_frontend::{CommittedView, Freshness, counts, hold_memory, snapshots};
 use metafs_namespace::blocks::FileBlocks;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::reply::{FileStatus, Listing};
@@ -22,12 +22,11 @@ use crate::proto::hdfs::{
     BatchedDirectoryListingProto, CheckAccessRequestProto, DirectoryListingProto,
     GetBatchedListingRequestProto, GetBatchedListingResponseProto, GetBlockLocationsRequestProto,
     GetBlockLocationsResponseProto, GetContentSummaryRequestProto, GetContentSummaryResponseProto,
-    GetErasureCodingPolicyRequestProto, GetFileInfoRequestProto, GetFileInfoResponseProto,
-    GetLinkTargetRequestProto, GetListingRequestProto, GetLocatedFileInfoRequestProto,
-    GetPreferredBlockSizeRequestProto, GetPreferredBlockSizeResponseProto,
-    GetQuotaUsageRequestProto, GetQuotaUsageResponseProto, GetStoragePolicyRequestProto,
-    GetStoragePolicyResponseProto, HdfsFileStatusProto, IsFileClosedRequestProto,
-    IsFileClosedResponseProto, LocatedBlocksProto, RemoteExceptionProto,
+    GetFileInfoRequestProto, GetFileInfoResponseProto, GetLinkTargetRequestProto,
+    GetListingRequestProto, GetLocatedFileInfoRequestProto, GetPreferredBlockSizeRequestProto,
+    GetPreferredBlockSizeResponseProto, GetQuotaUsageRequestProto, GetQuotaUsageResponseProto,
+    GetStoragePolicyRequestProto, GetStoragePolicyResponseProto, HdfsFileStatusProto,
+    IsFileClosedRequestProto, IsFileClosedResponseProto, LocatedBlocksProto, RemoteExceptionProto,
 };
 
 fn not_found(path: &str) -> FsError {
@@ -497,13 +496,4 @@ pub(super) async fn storage_policy(call: &mut Call<'_>, request: &[u8]) -> CallR
     let policy =
         StoragePolicy::of(call.read(|view, caller| view.storage_policy(caller, &src)).await?);
     encode(&GetStoragePolicyResponseProto { storage_policy: convert::storage_policy(policy) })
-}
-
-/// Returns no policy.
-pub(super) async fn erasure_coding_policy(call: &mut Call<'_>, request: &[u8]) -> CallResult {
-    let GetErasureCodingPolicyRequestProto { src } = decode(request)?;
-    let src = path::normalize(src)?;
-    call.set_audit_path(&src);
-    call.read(|view, caller| erasure_coding::check_get(view, caller, &src)).await?;
-    Ok(Vec::new())
 }

@@ -162,7 +162,7 @@ fn storage_policies_are_stored_and_inherited_from_format_4_on() {
 }
 
 #[test]
-fn replication_is_the_only_erasure_coding_policy() {
+fn replication_is_the_only_erasure_coding_policy_of_older_formats() {
     let server = start();
     let mut client = Client::new(&server, "hdfs");
     let file =

@@ -4,6 +4,7 @@
 //! Keys are in alphabetical order, because Hadoop uses a TreeMap.
 
 pub(crate) mod blocks;
+pub(crate) mod ec_policies;
 pub(crate) mod snapshots;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ use metafs_namespace::xattr::{XAttr, XAttrName};
 use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Serialize, Serializer};
 
+use self::ec_policies::EcPolicyJson;
 use crate::error::WebHdfsError;
 use crate::xattr_codec::Encoding;
 
@@ -87,6 +89,12 @@ struct Status<'a> {
     block_size: u64,
     children_num: u32,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
+    ec_bit: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ec_policy: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ec_policy_obj: Option<EcPolicyJson>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     enc_bit: bool,
     file_id: u64,
     group: &'a str,
@@ -110,6 +118,9 @@ impl<'a> Status<'a> {
             acl_bit: status.has_acl,
             block_size: status.block_size,
             children_num: status.children,
+            ec_bit: status.ec_policy.is_some(),
+            ec_policy: status.ec_policy.map(|policy| policy.to_string()),
+            ec_policy_obj: status.ec_policy.map(EcPolicyJson::from),
             enc_bit: status.encryption.is_some(),
             file_id: status.inode,
             group: &status.group,
@@ -187,10 +198,6 @@ fn type_quotas(summary: &ContentSummary) -> BTreeMap<&'static str, TypeQuota> {
     StorageType::ALL.into_iter().filter_map(entry).collect()
 }
 
-/// An empty object.
-#[derive(Serialize)]
-struct Empty {}
-
 /// GETCONTENTSUMMARY.
 pub(crate) fn content_summary(summary: &ContentSummary) -> Vec<u8> {
     #[derive(Serialize)]
@@ -211,7 +218,7 @@ pub(crate) fn content_summary(summary: &ContentSummary) -> Vec<u8> {
     }
     let summary = Summary {
         directory_count: summary.directories,
-        ec_policy: erasure_coding::name_in(summary),
+        ec_policy: &erasure_coding::name_in(summary),
         file_count: summary.files,
         length: summary.length,
         quota: quota(summary.quota),
@@ -389,16 +396,6 @@ pub(crate) fn storage_policies() -> Vec<u8> {
         "BlockStoragePolicies",
         &Single("BlockStoragePolicy", &StoragePolicy::ALL.map(Policy::from)),
     )
-}
-
-/// GETECPOLICIES. There are none.
-pub(crate) fn ec_policies() -> Vec<u8> {
-    single("ErasureCodingPolicies", &Single("ErasureCodingPolicyInfo", &()))
-}
-
-/// GETECCODECS. There are none.
-pub(crate) fn ec_codecs() -> Vec<u8> {
-    single("ErasureCodingCodecs", &Empty {})
 }
 
 /// GETTRASHROOTS: paths with their status, or null if there are none.

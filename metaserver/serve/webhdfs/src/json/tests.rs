@@ -1,5 +1,6 @@
 use bytes::Bytes;
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
+use metafs_namespace::erasure_coding::PolicyTable;
 use metafs_namespace::xattr::XAttrNamespace;
 use metafs_namespace::{ErrorKind, FsError};
 
@@ -29,6 +30,7 @@ fn status() -> FileStatus {
         encryption: None,
         snapshot: None,
         storage_policy: 0,
+        ec_policy: None,
     }
 }
 
@@ -151,7 +153,7 @@ fn small_documents_match_hadoop() {
     assert_eq!(text(single("Token", &())), "{\"Token\":null}");
     assert_eq!(text(trash_roots(&[])), "{\"Paths\":null}");
     assert_eq!(
-        text(ec_policies()),
+        text(ec_policies::all(&PolicyTable { entries: Vec::new() })),
         "{\"ErasureCodingPolicies\":{\"ErasureCodingPolicyInfo\":null}}"
     );
     assert_eq!(

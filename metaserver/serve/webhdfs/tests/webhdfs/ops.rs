@@ -435,7 +435,7 @@ fn home_trash_and_defaults_are_returned() {
     assert_eq!(all["BlockStoragePolicies"]["BlockStoragePolicy"][0]["id"], 7);
     assert_eq!(text("/?op=GETECPOLICY"), "null");
     server.get("/none?op=GETECPOLICY").expect(404);
-    assert_eq!(text("/?op=GETECCODECS"), "{\"ErasureCodingCodecs\":{}}");
+    assert!(text("/?op=GETECCODECS").contains(r#""xor":"xor_native, xor_java""#));
     server.get("/?op=GETECPOLICIES").expect(200);
     server.create_file("/f", "abc");
     server.get("/f?op=GETLINKTARGET").expect_error(403, IOE, "Path /f is not a symbolic link");
@@ -473,8 +473,8 @@ fn unsupported_operations_return_the_reason() {
         ("PUT", "RENAMESNAPSHOT&oldsnapshotname=a&snapshotname=b", "format"),
         ("DELETE", "DELETESNAPSHOT&snapshotname=a", "format"),
         ("PUT", "CREATESYMLINK", "Symlinks not supported"),
-        ("PUT", "SETECPOLICY", "erasure coding"),
-        ("PUT", "ENABLEECPOLICY", "erasure coding"),
+        ("PUT", "SETECPOLICY", "format"),
+        ("PUT", "ENABLEECPOLICY&ecpolicy=XOR-2-1-1024k", "format"),
         ("PUT", "RENEWDELEGATIONTOKEN", "delegation tokens"),
         ("PUT", "CANCELDELEGATIONTOKEN", "delegation tokens"),
     ] {
@@ -495,7 +495,7 @@ fn the_policy_replication_is_accepted_for_writable_directories() {
         let of_file = server.call(method, &format!("/d/f?op={op}"));
         of_file.expect_error(403, "java.io.IOException", "a file /d/f");
     }
-    server.put("/d?op=SETECPOLICY&ecpolicy=XOR-2-1-1024k").expect_error(400, UOE, "XOR-2-1");
+    server.put("/d?op=SETECPOLICY&ecpolicy=XOR-2-1-1024k").expect_error(400, UOE, "format");
 }
 
 #[test]

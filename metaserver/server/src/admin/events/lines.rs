@@ -51,6 +51,7 @@ fn describe(event: &Event) -> (&'static str, Value) {
             replication,
             block_size,
             overwrite,
+            is_striped,
         } => {
             let fields = json!({
                 "directory": is_directory,
@@ -61,6 +62,7 @@ fn describe(event: &Event) -> (&'static str, Value) {
                 "replication": (!is_directory).then_some(replication),
                 "blockSize": (!is_directory).then_some(block_size),
                 "overwrite": (!is_directory).then_some(overwrite),
+                "erasureCoded": is_striped.then_some(true),
             });
             ("create", fields)
         }

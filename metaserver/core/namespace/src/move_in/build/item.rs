@@ -42,7 +42,13 @@ impl Item {
         (quota, space_quota): (Option<u64>, Option<u64>),
         type_quotas: impl IntoIterator<Item = (StorageType, u64)>,
     ) -> Self {
-        let body = DirectoryBody { children: 0, below: Usage::default(), quota, space_quota };
+        let body = DirectoryBody {
+            children: 0,
+            below: Usage::default(),
+            quota,
+            space_quota,
+            scheme: Default::default(),
+        };
         let mut item = Self::new(attributes, Body::Directory(body), Vec::new());
         for (storage_type, quota) in type_quotas {
             item.inode.type_quotas.set(storage_type, Some(quota));

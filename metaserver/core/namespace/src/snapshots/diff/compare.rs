@@ -23,6 +23,7 @@ fn differs(a: &Inode, b: &Inode) -> bool {
     (&a.owner, &a.group, a.permission) != (&b.owner, &b.group, b.permission)
         || a.acl.as_deref() != b.acl.as_deref()
         || (a.storage_policy, &a.type_quotas) != (b.storage_policy, &b.type_quotas)
+        || a.scheme() != b.scheme()
         || (file(a), quotas(a)) != (file(b), quotas(b))
 }
 

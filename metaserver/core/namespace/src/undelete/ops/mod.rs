@@ -93,8 +93,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Done)
     }
 
-    /// Creates the missing directories of `path`. The last ones get the rights and the zones of
-    /// `originals`.
+    /// Creates the missing directories of `path`. The last ones get the rights, the zones and the
+    /// erasure coding policies of `originals`.
     fn create_parents(
         &mut self,
         actor: &Actor<'_>,
@@ -110,6 +110,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if original.is_zone() {
                 let value = self.key_value(original)?;
                 self.make_zone(chain_ids[index], &made.path_of(index), value)?;
+            }
+            if let scheme @ Some(_) = original.scheme() {
+                self.store_scheme(chain_ids[index], &made.path_of(index), scheme)?;
             }
             let copy = self.overlay.edit(chain_ids[index])?;
             copy.owner = original.owner.clone();

@@ -165,6 +165,7 @@ fn a_call_that_hdfs_has_applied_gets_its_reply_after_the_takeover() {
         holder: "writer".into(),
         host: None,
         key: None,
+        ec_policy: None,
     };
     let opened = fs.apply(Op::AtMostOnce(call(1), fs.hdfs(), create)).unwrap().into_opened();
     assert_eq!((opened.unwrap().inode, fs.status("/f")), (ROOT + 1, None));

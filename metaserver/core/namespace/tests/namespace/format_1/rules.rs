@@ -31,6 +31,7 @@ fn create(path: &str, holder: &str) -> Op {
         holder: holder.into(),
         host: None,
         key: None,
+        ec_policy: None,
     })
 }
 

@@ -39,6 +39,7 @@ fn write(fs: &mut Fs, path: &str, length: u64) -> Block {
         holder: holder.clone(),
         host: None,
         key: None,
+        ec_policy: None,
     };
     let inode = fs.must(create).into_opened().unwrap().inode;
     let pipeline = vec![Target { datanode: "n".into(), storage: "s".into() }];
@@ -92,6 +93,7 @@ fn move_to_block(
         holder: holder(),
         host: None,
         key: None,
+        ec_policy: None,
     })?;
     let temporary = created.into_opened().unwrap().inode;
     let pipeline = vec![Target { datanode: "n".into(), storage: "s".into() }];
@@ -139,7 +141,7 @@ fn allow(path: &str) -> Mutation {
     Mutation::Snapshot(SnapshotOp::Allow { path: path.into() })
 }
 
-fn create_snapshot(path: &str, name: &str) -> Mutation {
+pub fn create_snapshot(path: &str, name: &str) -> Mutation {
     Mutation::Snapshot(SnapshotOp::Create { path: path.into(), name: name.into(), schedule: None })
 }
 

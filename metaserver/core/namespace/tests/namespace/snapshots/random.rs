@@ -169,6 +169,7 @@ impl Run {
             holder: "writer".into(),
             host: None,
             key: None,
+            ec_policy: None,
         });
         let inode = created?.into_opened().unwrap().inode;
         (0..5).filter_map(|step| self.write(inode, step > 2)).last()

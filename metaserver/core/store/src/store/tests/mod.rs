@@ -74,7 +74,7 @@ fn create(path: String, holder: String) -> Mutation {
         replication: 1,
         block_size: 1,
     };
-    Mutation::Create { path, options, holder, host: None, key: None }
+    Mutation::Create { path, options, holder, host: None, key: None, ec_policy: None }
 }
 
 /// Adds an ACL that has a row of its own.

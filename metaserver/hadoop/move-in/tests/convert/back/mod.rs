@@ -98,6 +98,7 @@ impl Cluster {
             holder: holder.clone(),
             host: None,
             key: None,
+            ec_policy: None,
         };
         let Reply::Opened(status) = self.mutate(create)? else { panic!("{path} is not open") };
         let (inode, mut last) = (status.inode, None);

@@ -35,7 +35,15 @@ fn no_method_names_the_hidden_path_or_the_writer_of_an_inode_id() {
         block_size: 1 << 20,
     };
     let (src, holder) = ("/top/secret".to_owned(), "secret-writer".to_owned());
-    change(Mutation::Create { path: src.clone(), options, holder, host: None, key: None }).unwrap();
+    change(Mutation::Create {
+        path: src.clone(),
+        options,
+        holder,
+        host: None,
+        key: None,
+        ec_policy: None,
+    })
+    .unwrap();
     let [superuser, user] =
         &mut ["hdfs", "curious"].map(|name| client(&server, name, Authentication));
     let status = superuser.call("getFileInfo", &GetFileInfoRequestProto { src });

@@ -73,7 +73,14 @@ fn create(server: &Server, path: &str) -> u64 {
     };
     match mutate(
         server,
-        Mutation::Create { path: path.into(), options, holder: "c".into(), host: None, key: None },
+        Mutation::Create {
+            path: path.into(),
+            options,
+            holder: "c".into(),
+            host: None,
+            key: None,
+            ec_policy: None,
+        },
     ) {
         Reply::Opened(status) => status.inode,
         other => panic!("{other:?}"),

@@ -60,6 +60,7 @@ fn build(at: &ResolvedPath<'_>, parent: u64, new: &NewInode) -> Result<Inode, Fa
             below: Usage::default(),
             quota: None,
             space_quota: None,
+            scheme: Default::default(),
         }),
     };
     let mut inode = Inode {
