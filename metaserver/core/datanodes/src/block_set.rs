@@ -2,16 +2,37 @@
 
 use std::collections::BTreeMap;
 
+use metafs_types::striping::row_id;
+
+use crate::row::FIRST_GROUP;
+
 #[derive(Clone, Debug, Default)]
 pub struct BlockSet {
     /// A bit for each id, by id / 64. No word is 0.
     words: BTreeMap<u64, u64>,
     len: u64,
+    groups: u64,
 }
 
 impl BlockSet {
     pub fn len(&self) -> u64 {
         self.len
+    }
+
+    /// Counts the ids of groups.
+    pub fn groups(&self) -> u64 {
+        self.groups
+    }
+
+    /// Replaces the ids of internal blocks by those of their groups.
+    pub(crate) fn into_rows(mut self) -> Self {
+        if self.groups > 0 {
+            let internal =
+                Self { words: self.words.split_off(&(FIRST_GROUP / 64)), ..Self::default() };
+            self.len -= std::mem::take(&mut self.groups);
+            self.extend(internal.from(0).map(row_id));
+        }
+        self
     }
 
     pub fn is_empty(&self) -> bool {
@@ -32,7 +53,9 @@ impl BlockSet {
 
     fn insert_word(&mut self, index: u64, bits: u64) {
         let word = self.words.entry(index).or_default();
-        self.len += u64::from((bits & !*word).count_ones());
+        let added = u64::from((bits & !*word).count_ones());
+        self.len += added;
+        self.groups += if index >= FIRST_GROUP / 64 { added } else { 0 };
         *word |= bits;
     }
 
@@ -51,7 +74,9 @@ impl BlockSet {
         let Some(word) = self.words.get_mut(&index).filter(|word| **word & bits != 0) else {
             return false;
         };
-        self.len -= u64::from((*word & bits).count_ones());
+        let removed = u64::from((*word & bits).count_ones());
+        self.len -= removed;
+        self.groups -= if index >= FIRST_GROUP / 64 { removed } else { 0 };
         *word &= !bits;
         if *word == 0 {
             self.words.remove(&index);
@@ -174,6 +199,11 @@ mod tests {
             model.retain(|id| *id >= 200 || !id.is_multiple_of(3));
             prop_assert_eq!(set.len(), model.len() as u64);
             prop_assert!(set.from(first).eq(model.range(first..).copied()));
+            let rows = BTreeSet::from_iter(model.into_iter().map(row_id));
+            let set = set.into_rows();
+            prop_assert_eq!(set.len(), rows.len() as u64);
+            prop_assert_eq!(set.groups(), rows.range(FIRST_GROUP..).count() as u64);
+            prop_assert!(set.from(0).eq(rows));
         }
     }
 }

@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use metafs_types::striping::row_id;
+
 use crate::Commands;
 use crate::orders::Deletion;
 use crate::rules::Holder;
@@ -46,6 +48,7 @@ impl State {
             }
         }
         commands.copy = std::mem::take(&mut orders.copies).into_values().collect();
+        commands.repair = std::mem::take(&mut orders.repairs).into_values().collect();
         let mut copied: u64 = 0;
         let own = leadership.recoveries.extract_if(.., |_, recovery| {
             let is_sent = (recovery.copy.is_none() || copied < MAX_COPIED_BYTES)
@@ -79,18 +82,20 @@ impl State {
     /// The DataNodes that keep the block must have sent a heartbeat since the order. Otherwise they
     /// may have died just before it.
     fn is_valid(&self, uuid: &str, deletion: &Deletion, now: Instant) -> bool {
-        let Some((block, keep)) = &deletion.keep else { return true };
-        let holders = self.holders(block.id, now);
+        let Some(keep) = &deletion.keep else { return true };
+        let id = row_id(deletion.replica.block);
+        let holders = self.row_holders(id, now);
         let is_unchanged = |h: &Holder| h.replica == deletion.replica && self.uuid(h) == uuid;
         let has_object = || {
-            self.leadership.iter().all(|own| {
-                !own.board.absent.contains(block.id) && !own.board.archived.contains(block.id)
-            })
+            self.leadership
+                .iter()
+                .all(|own| !own.board.absent.contains(id) && !own.board.archived.contains(id))
         };
         holders.iter().any(is_unchanged)
             && (!keep.is_empty() || has_object())
-            && keep.iter().all(|storage| {
-                holders.iter().any(|holder| holder.storage == *storage && holder.is_safe(block))
+            && keep.iter().all(|(block, storage)| {
+                let mut same = holders.iter().filter(|holder| holder.replica.block == block.id);
+                same.any(|holder| holder.storage == *storage && holder.is_safe(block))
                     && self.storage(*storage).is_some_and(|(d, _)| d.last_seen > deletion.since)
             })
     }

@@ -40,6 +40,7 @@ mod registry;
 pub mod replicas;
 pub mod report;
 mod reservations;
+mod row;
 mod rules;
 pub mod slow;
 mod state;
@@ -137,6 +138,7 @@ pub struct Commands {
     pub register: bool,
     pub delete: Vec<Block>,
     pub copy: Vec<CopyCommand>,
+    pub repair: Vec<RepairCommand>,
     pub recover: Vec<RecoveryCommand>,
     /// Bytes a second.
     pub balancer_bandwidth: Option<u64>,
@@ -146,6 +148,21 @@ pub struct Commands {
 pub struct CopyCommand {
     pub block: Block,
     pub targets: Vec<Location>,
+}
+
+/// Computes lost internal blocks of a group. The first target gets this command.
+///
+/// It names no index to build. The targets get the lowest ones with bytes that are neither among the
+/// sources nor excluded. There must be such an index for each target.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RepairCommand {
+    pub group: Block,
+    pub striping: metafs_types::striping::Striping,
+    /// Each has another index. The DataNode reads the first ones that answer.
+    pub sources: Vec<Location>,
+    pub targets: Vec<Location>,
+    /// The indices that exist, but cannot be read now.
+    pub excluded: Vec<u8>,
 }
 
 /// Makes the replicas of a block agree, and commits the result.
@@ -184,6 +201,20 @@ pub struct BlockRisks {
     pub removed: u64,
     /// Under-replicated blocks with at most one replica in service. They are copied first.
     pub last_replica: u64,
+    pub groups: GroupCounts,
+}
+
+/// The share of groups in the counts of [`BlocksStatus`] and [`BlockRisks`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct GroupCounts {
+    pub under_replicated: u64,
+    pub missing: u64,
+    pub corrupt: u64,
+    /// Groups that have no spare index in service.
+    pub last_replica: u64,
+    /// Internal blocks.
+    pub pending_deletions: u64,
+    pub from_future: u64,
 }
 
 /// What the blocks cost a server.

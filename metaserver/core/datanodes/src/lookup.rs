@@ -89,6 +89,7 @@ impl State {
         let holder = |(number, replica)| {
             let (datanode, storage) = self.storage(number)?;
             Some(Holder {
+                datanode: datanode.index,
                 storage: number,
                 kind: storage.kind,
                 replica,

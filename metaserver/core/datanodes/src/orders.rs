@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use crate::block_set::BlockSet;
 use crate::job_board::JobBoard;
 use crate::replicas::StorageNumber;
-use crate::{BlockRisks, BlocksStatus, CopyCommand, RecoveryCommand, Replica};
+use crate::{BlockRisks, BlocksStatus, CopyCommand, RecoveryCommand, RepairCommand, Replica};
 
 /// What the manager shares with the calls of DataNodes and clients, while this server leads.
 #[derive(Debug, Default)]
@@ -72,8 +72,10 @@ pub(crate) struct Leadership {
 pub(crate) struct Orders {
     /// By block id. They stay until the DataNode reports the deletion, or until they time out.
     pub deletions: BTreeMap<u64, Deletion>,
-    /// Those that were not sent yet, by block id.
+    /// Those that were not sent yet, by the id of the block or its group.
     pub copies: BTreeMap<u64, CopyCommand>,
+    /// Likewise.
+    pub repairs: BTreeMap<u64, RepairCommand>,
     pub balancer_bandwidth: Option<u64>,
     /// See [`crate::rules::Standing::is_verified`].
     pub is_verified: bool,
@@ -110,9 +112,9 @@ impl Orders {
 #[derive(Clone, Debug)]
 pub(crate) struct Deletion {
     pub replica: Replica,
-    /// The block, and the replicas of it that must be safe. `None`: the block was removed, or a
-    /// truncation has yet to copy it.
-    pub keep: Option<(Block, Vec<StorageNumber>)>,
+    /// The replicas that must be safe: of its block, or of its group. Without any, an object stands
+    /// in. `None`: the block was removed, or a truncation has yet to copy it.
+    pub keep: Option<Vec<(Block, StorageNumber)>>,
     /// When it was ordered, or last sent.
     pub since: Instant,
     /// It waits for a heartbeat.

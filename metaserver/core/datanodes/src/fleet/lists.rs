@@ -25,6 +25,10 @@ impl<K: Eq + Hash, V: Copy + Ord> Lists<K, V> {
         self.0.len()
     }
 
+    pub fn lengths(&self) -> impl Iterator<Item = usize> {
+        self.0.values().map(Vec::len)
+    }
+
     pub fn insert(&mut self, key: K, entry: V) {
         let list = self.0.entry(key).or_default();
         if let Err(at) = list.binary_search(&entry) {

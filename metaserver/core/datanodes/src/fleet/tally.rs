@@ -147,6 +147,11 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
+    /// Counts the DataNodes in service of each rack.
+    pub fn rack_sizes(&self) -> impl Iterator<Item = usize> {
+        self.racks.lengths()
+    }
+
     /// Counts the racks of the DataNodes in service.
     pub fn racks(&self) -> usize {
         self.racks.count()

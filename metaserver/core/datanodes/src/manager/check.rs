@@ -1,12 +1,15 @@
 //! Checks one block, and gives the orders that [`crate::rules`] ask for.
 
 use metafs_namespace::blocks::StoredBlock;
+use metafs_types::striping::block_number;
 
 use super::backup::Circumstances;
 use super::copies::Attempt;
 use super::round::Round;
 use super::{Findings, Manager, deletions};
 use crate::reservations::Purpose;
+use crate::row::replica_ids;
+use crate::rules::groups::Group;
 use crate::rules::{self, Holder, Origin, Priority, Surplus, objects};
 use crate::state::State;
 
@@ -25,8 +28,9 @@ impl Manager {
     ) {
         let holders = match stored {
             Some(stored) => state.holders_of(&stored.block, round.now),
-            None => state.holders(id, round.now),
+            None => state.row_holders(id, round.now),
         };
+        let group = stored.and_then(|own| Group::of(&own.block));
         let origin = rules::origin(&round.pool, &round.jumps, id, &holders);
         self.findings.forget(id);
         if origin == Origin::Own && stored.is_none() && !holders.is_empty() {
@@ -39,13 +43,16 @@ impl Manager {
         self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
         self.copies.settle(state, id, stored, &holders);
         self.copies.await_pipeline(state, id, stored, &holders, round.now);
-        state.release(id, |_, purpose| match stored {
-            // A block may be newer than the view.
-            None => id <= round.pool.last_block,
-            Some(StoredBlock { block, .. }) => {
-                purpose == Purpose::Write && (!block.is_being_written() || block.recovery.is_some())
-            }
-        });
+        for replica in replica_ids(id) {
+            state.release(replica, |_, purpose| match stored {
+                // A block may be newer than the view.
+                None => block_number(id) <= round.pool.last_block,
+                Some(StoredBlock { block, .. }) => {
+                    purpose == Purpose::Write
+                        && (!block.is_being_written() || block.recovery.is_some())
+                }
+            });
+        }
         let is_written_off = self.write_offs.blocks.remove(id);
         let (block, awaits_report) = (stored.map(|own| &own.block), self.first_reports.is_due(id));
         let is_accepted = block
@@ -68,7 +75,7 @@ impl Manager {
             |StoredBlock { block, .. }| {
                 !(is_written_off || is_accepted)
                     || block.is_being_written()
-                    || !rules::is_ruined(&block.block, &holders)
+                    || !rules::is_ruined(block, &holders)
             },
         );
         if self.topology.check(state, round, id, needed, &holders) {
@@ -84,8 +91,9 @@ impl Manager {
         if recovered.is_none() {
             self.recoveries.forget(state, id);
         }
-        let is_unreadable = |stored: &StoredBlock| {
-            holders.iter().all(|holder| holder.rank(&stored.block.block).is_none())
+        let is_unreadable = |stored: &StoredBlock| match group {
+            Some(group) => group.is_lost_while_open(&holders),
+            None => holders.iter().all(|holder| holder.rank(&stored.block.block).is_none()),
         };
         match (origin, stored) {
             (Origin::Future(id, stamp), _) if self.findings.future.len() < MAX_FUTURE => {
@@ -118,9 +126,12 @@ impl Manager {
                 self.findings.missing.set(id, is_unreadable(stored));
             }
             (_, Some(_)) if tiered == Some(0) => {}
-            (_, Some(stored)) => {
-                self.check_committed(state, round, (stored, tiered), &holders, may_copy)
-            }
+            (_, Some(stored)) => match group {
+                Some(group) => {
+                    self.check_group(state, round, (&stored.block, group), &holders, may_copy)
+                }
+                None => self.check_committed(state, round, (stored, tiered), &holders, may_copy),
+            },
         }
         let is_cut_back = recovered.is_some_and(|own| !own.block.is_being_written());
         self.being_cut_back.set(id, is_cut_back && !self.findings.missing.contains(id));
@@ -155,11 +166,13 @@ impl Manager {
             // Its replicas may be good, but a snapshot needs more bytes.
             self.findings.missing.insert(id);
         }
-        if stored.is_some_and(|own| own.replication == 1) && self.findings.missing.contains(id) {
+        if stored.is_some_and(|own| own.replication == 1 && group.is_none())
+            && self.findings.missing.contains(id)
+        {
             self.findings.missing_unreplicated.insert(id);
         }
         if (is_only_in_store || self.findings.missing.contains(id))
-            && state.replicas_of(id).next().is_none()
+            && state.row_replicas(id).next().is_none()
             && block.is_none_or(|block| block.copy_of().is_none())
         {
             self.findings.unreported.insert(id);
@@ -209,16 +222,9 @@ impl Manager {
         if let Some(shortage) = rules::shortage(block, replication, holders, round.has_racks) {
             self.findings.under_replicated.insert(id);
             self.findings.last_replica.set(id, shortage.1 == Priority::LastReplica);
-            match self.copies.request(state, round, &stored.block, holders, shortage, may_copy) {
-                Attempt::Accepted if may_copy => self.topology.set_lacking_type(id, None),
-                Attempt::Accepted => {}
-                Attempt::NotNow => self.findings.postponed.insert(id),
-                Attempt::NoTarget { lacking, needs_room: would_help } => {
-                    self.topology.set_lacking_type(id, lacking);
-                    self.findings.postponed.insert(id);
-                    needs_room = would_help;
-                }
-            }
+            let attempt =
+                self.copies.request(state, round, &stored.block, holders, shortage, may_copy);
+            needs_room = self.note_attempt(id, attempt, may_copy);
         }
         if tiered.is_some() && !needs_room {
             // Its eviction decides which replicas go.
@@ -237,7 +243,22 @@ impl Manager {
         }
     }
 
-    fn postpone(&mut self, state: &mut State, id: u64, holders: &[Holder]) {
+    /// Returns whether the deletion of a bad replica could make room for the new one.
+    pub(super) fn note_attempt(&mut self, id: u64, attempt: Attempt, may_copy: bool) -> bool {
+        match attempt {
+            Attempt::Accepted if may_copy => self.topology.set_lacking_type(id, None),
+            Attempt::Accepted => {}
+            Attempt::NotNow => self.findings.postponed.insert(id),
+            Attempt::NoTarget { lacking, needs_room } => {
+                self.topology.set_lacking_type(id, lacking);
+                self.findings.postponed.insert(id);
+                return needs_room;
+            }
+        }
+        false
+    }
+
+    pub(super) fn postpone(&mut self, state: &mut State, id: u64, holders: &[Holder]) {
         self.findings.postponed.insert(id);
         deletions::request_reports(state, holders);
     }

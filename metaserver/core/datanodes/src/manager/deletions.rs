@@ -3,10 +3,12 @@
 use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::Block;
+use metafs_types::striping::row_id;
 
 use crate::Replica;
 use crate::orders::Deletion;
 use crate::replicas::StorageNumber;
+use crate::row::FIRST_GROUP;
 use crate::rules::Holder;
 use crate::state::State;
 
@@ -29,6 +31,17 @@ pub(super) fn order(
     keep: Option<(Block, Vec<StorageNumber>)>,
     now: Instant,
 ) -> bool {
+    let keep = keep.map(|(block, storages)| storages.into_iter().map(|at| (block, at)).collect());
+    order_beside(state, holder, keep, now)
+}
+
+/// Like [`order`], but each replica to keep comes with its own block.
+pub(super) fn order_beside(
+    state: &mut State,
+    holder: &Holder,
+    keep: Option<Vec<(Block, StorageNumber)>>,
+    now: Instant,
+) -> bool {
     let Some(orders) = state.orders(holder).filter(|o| o.deletions.len() < MAX_PENDING) else {
         return false;
     };
@@ -38,6 +51,15 @@ pub(super) fn order(
         .deletions
         .insert(replica.block, Deletion { replica, keep, since: now, is_due: true, times_sent: 0 });
     true
+}
+
+/// Counts the orders for internal blocks.
+pub(super) fn count_internal(state: &State) -> u64 {
+    state
+        .datanodes
+        .values()
+        .map(|own| own.orders.deletions.range(FIRST_GROUP..).count() as u64)
+        .sum()
 }
 
 /// Ends the orders for these replicas that were not sent yet.
@@ -87,7 +109,7 @@ pub(super) fn expire(state: &mut State, now: Instant) -> Vec<u64> {
                 return true;
             }
             is_unsure |= may_follow;
-            ended.push(id);
+            ended.push(row_id(id));
             false
         });
         if is_unsure {

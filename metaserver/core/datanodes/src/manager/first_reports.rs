@@ -5,8 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use metafs_namespace::blocks::StoredBlock;
+use metafs_namespace::blocks::{Block, StoredBlock};
 
+use crate::rules::groups::Group;
 use crate::rules::{Condition, Holder};
 
 /// Time for the report of a block that its writer has finished: more than three heartbeats.
@@ -27,12 +28,14 @@ impl FirstReports {
         holders: &[Holder],
         now: Instant,
     ) {
+        let is_current = |own: &Holder, block: &Block| own.condition(block) != Condition::Outdated;
         let is_unreported = stored.is_some_and(|StoredBlock { block, is_recent, .. }| {
             *is_recent
                 && !block.is_being_written()
-                && holders
-                    .iter()
-                    .all(|holder| holder.condition(&block.block) == Condition::Outdated)
+                && match Group::of(block) {
+                    Some(group) => group.indices(holders, is_current).count() < group.needed(),
+                    None => !holders.iter().any(|holder| is_current(holder, &block.block)),
+                }
         });
         if is_unreported {
             self.deadlines.entry(id).or_insert(Some(now + TIMEOUT));

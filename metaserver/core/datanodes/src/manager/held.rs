@@ -42,7 +42,7 @@ impl Held {
         let starts = self.pass.is_none() && std::mem::take(&mut self.is_outdated);
         if let Some((from, mut bytes)) = self.pass.or(starts.then_some((0, 0))) {
             let mut ids = self.blocks.from(from);
-            for (_, replica) in ids.by_ref().take(STEP).flat_map(|id| state.replicas_of(id)) {
+            for (_, replica) in ids.by_ref().take(STEP).flat_map(|id| state.row_replicas(id)) {
                 bytes = bytes.saturating_add(replica.length);
             }
             self.pass = ids.next().map(|next| (next, bytes));

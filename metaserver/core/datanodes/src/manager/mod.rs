@@ -14,6 +14,7 @@ mod copies;
 mod deletions;
 mod first_reports;
 mod forecast;
+mod groups;
 mod held;
 mod losses;
 mod recheck;
@@ -36,8 +37,10 @@ use metafs_namespace::features::{GIVE_UP_BLOCK, PIECES};
 use metafs_namespace::rows::parallel::in_parallel;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Action, Restriction, Rows, RowsError, View};
+use metafs_types::striping::{GroupId, block_number};
 
 use crate::block_set::{BlockQueue, BlockSet};
+use crate::rules::groups::Spread;
 use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, block_scan, rules};
 use census::{Census, Sieve};
 use copies::Copies;
@@ -116,6 +119,10 @@ pub struct Manager {
     /// Exists while the namespace is restored, and not open yet.
     forecast: Option<Forecast>,
     topology: Topology,
+    /// The racks for which the groups were checked. `None`: no group was.
+    spread: Option<Spread>,
+    /// The ordered deletions of internal blocks at the last tick.
+    internal_deletions: u64,
     backup: backup::Backup,
     copies: Copies,
     first_reports: FirstReports,
@@ -171,6 +178,8 @@ impl Manager {
             returned: Vec::new(),
             forecast: None,
             topology: Topology::default(),
+            spread: None,
+            internal_deletions: 0,
             backup: backup::Backup::default(),
             copies: Copies::new(term),
             first_reports: FirstReports::default(),
@@ -237,6 +246,7 @@ impl Manager {
         self.recoveries.may_fence = view.format().has(PIECES);
         let is_changed = self.backup.observe(view, &changes)?;
         self.census.is_due |= is_changed;
+        self.census.is_due |= self.spread.take_if(|old| *old != round.spread).is_some();
         if changes.has_undeleted || changes.overflowed {
             self.write_offs.restart();
         }
@@ -304,7 +314,8 @@ impl Manager {
             [&mut leadership.changed, &mut leadership.bulk_changed, &mut leadership.lost]
                 .map(std::mem::take)
         });
-        let [changed, mut bulk_changed, lost] = reported.unwrap_or_default();
+        let [changed, mut bulk_changed, lost] =
+            reported.unwrap_or_default().map(BlockSet::into_rows);
         urgent.insert_all(&changed);
         urgent.extend(changes.blocks);
         self.lost.blocks.insert_all(&lost);
@@ -344,8 +355,11 @@ impl Manager {
         self.topology.search(&self.datanodes, &mut bulk_changed, &mut self.lost.blocks);
         // One block in a jump starts safe mode, which must not wait for the end of a census.
         for jump in round.jumps.iter().filter(|jump| !jump.is_gap) {
-            let first = bulk_changed.from(jump.from.block.saturating_add(1)).next();
-            urgent.extend(first.filter(|id| *id <= jump.to.block));
+            let numbers = jump.from.block.saturating_add(1)..=jump.to.block;
+            for start in [*numbers.start(), GroupId::numbered(*numbers.start()).get()] {
+                let first = bulk_changed.from(start).next();
+                urgent.extend(first.filter(|id| numbers.contains(&block_number(*id))));
+            }
         }
         self.census.waiting.insert_all(&bulk_changed);
         Ok(())
@@ -423,6 +437,7 @@ impl Manager {
         ids.extend(self.recoveries.waiting());
         ids.extend(self.findings.throttled.take(STEP));
         self.check_all(view, &ids, round, false)?;
+        self.internal_deletions = self.datanodes.state.read_slice(deletions::count_internal);
         let ids = self.copies.next_in_line(STEP);
         self.check_all(view, &ids, round, true)
     }
@@ -461,6 +476,8 @@ impl Manager {
             .datanodes
             .state
             .read_slice(|state| state.datanodes.values().map(|d| d.orders.deletions.len()).sum());
+        self.internal_deletions = self.internal_deletions.min(ordered as u64);
+        let groups = self.group_counts(is_behind);
         let mut state = self.datanodes.state.write();
         self.topology.publish(&mut state, round.now);
         let status = BlocksStatus {
@@ -500,6 +517,7 @@ impl Manager {
                 unreported: self.findings.unreported.len(),
                 removed: self.findings.removed.len(),
                 last_replica: self.findings.last_replica.len(),
+                groups,
             };
             leadership.checks = self.checks;
             leadership.counted_dead = self.lost.blocks.is_empty().then(|| self.topology.dead());

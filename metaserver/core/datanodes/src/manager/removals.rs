@@ -75,7 +75,7 @@ impl Removals {
         let frees_room = |id: &u64| {
             let state = datanodes.state.read();
             let mut storages =
-                state.replicas_of(*id).filter_map(|(number, _)| state.storage(number));
+                state.row_replicas(*id).filter_map(|(number, _)| state.storage(number));
             storages.any(|(_, storage)| round.short_types.contains(&storage.kind))
         };
         self.since = Some(round.now);

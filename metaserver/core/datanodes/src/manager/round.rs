@@ -8,6 +8,7 @@ use metafs_namespace::blocks::BlockPool;
 
 use crate::StorageKind::{Archive, Disk, Nvdimm, Ssd};
 use crate::datanode::Datanode;
+use crate::rules::groups::Spread;
 use crate::state::State;
 use crate::{Capacity, StorageKind};
 
@@ -39,6 +40,7 @@ pub(super) struct Round {
     pub awaits_reports: bool,
     /// The DataNodes in service are in several racks.
     pub has_racks: bool,
+    pub spread: Spread,
     /// Number of blocks with replicas.
     pub reported_blocks: u64,
     /// The types without a fallback that are nearly full on at least half of their DataNodes.
@@ -87,6 +89,7 @@ impl Round {
             is_tiering: settings.tiers_blocks(),
             awaits_reports: state.awaits_reports(now),
             has_racks: state.has_racks(now),
+            spread: state.spread(now),
             reported_blocks: state.replicas.blocks(),
             is_short_of_space: short_types.iter().any(|kind| *kind == Disk || !has_disks),
             short_types,

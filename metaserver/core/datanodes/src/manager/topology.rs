@@ -6,6 +6,7 @@ use std::time::Instant;
 use metafs_namespace::blocks::StoredBlock;
 use metafs_namespace::settings::Service;
 use metafs_namespace::storage_type::StorageType;
+use metafs_types::striping::row_id;
 
 use super::round::Round;
 use crate::Datanodes;
@@ -111,6 +112,7 @@ impl Topology {
             let next = datanodes.state.read_slice(|state| {
                 state.replicas.scan_places(search.next, |storage, block| {
                     let Some((is_live, leaving)) = search.storages.get(storage) else { return };
+                    let block = row_id(block);
                     let ids = if *is_live { &mut on_live } else { &mut on_dead };
                     if ids.last() != Some(&block) {
                         ids.push(block);
@@ -151,8 +153,9 @@ impl Topology {
     ) -> bool {
         let mut needs_any = false;
         for (uuid, blocks) in &mut self.leaving {
-            let holder = holders.iter().find(|holder| state.uuid(holder) == uuid);
-            let needs = stored.zip(holder).is_some_and(|(stored, holder)| {
+            let mut own = holders.iter().filter(|holder| state.uuid(holder) == uuid);
+            let needs = own.any(|holder| {
+                let Some(stored) = stored else { return false };
                 let enough = rules::enough_to_leave(
                     &stored.block.block,
                     stored.replication,

@@ -135,7 +135,7 @@ impl Datanodes {
         let live = state.datanodes.values().filter(|datanode| datanode.is_live(now));
         let evicted = live
             .flat_map(|datanode| datanode.orders.deletions.values())
-            .filter(|order| order.keep.as_ref().is_some_and(|(_, keep)| keep.is_empty()));
+            .filter(|order| order.keep.as_ref().is_some_and(Vec::is_empty));
         Some(AbsentBlocks {
             only_in_store,
             first_only_in_store: leadership.only_in_store.clone(),

@@ -1,13 +1,15 @@
 //! Decides which replicas are read, copied, recovered and deleted. Pure.
 //!
-//! A replica is deleted for one of five reasons only:
+//! A replica is deleted for one of six reasons only:
 //!
 //! - Its block was removed from the namespace: [`origin`].
 //! - Other replicas of its block are known to be safe: [`surplus`].
 //! - It is bad, and in the way of one from an intact object: [`objects::obstacle`].
 //! - Its file is WARM or COLD, and an intact object stands in for it: [`objects::evictable`].
 //! - It is bad, and in the way of a copy for a truncation: [`truncation::next_step`].
+//! - It is bad, and the safe indices of its group can rebuild it: [`Group::surplus`].
 
+pub(crate) mod groups;
 pub(crate) mod objects;
 #[cfg(test)]
 mod tests;
@@ -20,16 +22,20 @@ use metafs_namespace::block_ids::{Counters, Jump, jump_over};
 use metafs_namespace::blocks::{Block, BlockPool, FileBlock, LAST_RESERVED_BLOCK, StoredBlock};
 use metafs_namespace::settings::Service;
 use metafs_namespace::storage_policy::StoragePolicy;
+use metafs_types::striping::block_number;
 
+use crate::fleet::Index;
 use crate::replicas::StorageNumber;
 use crate::{BlockHealth, Replica, ReplicaState, StorageKind, storage_types};
+use groups::Group;
 
 /// No cluster reaches this block id or generation stamp.
 const IMPOSSIBLE: u64 = 1 << 56;
 
-/// A DataNode with its replica of a block. It never has two.
+/// A DataNode with its replica of a block. It never has two, but may have several indices.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Holder {
+    pub datanode: Index,
     pub storage: StorageNumber,
     pub kind: StorageKind,
     pub replica: Replica,
@@ -107,6 +113,11 @@ impl Holder {
         self.is_good(block) && self.standing.is_verified && !self.standing.is_stale
     }
 
+    /// Whether the replica can be copied. One whose deletion was ordered may have become the last.
+    pub fn is_source(&self, block: &Block) -> bool {
+        self.condition(block) == Condition::Good && !self.standing.is_stale
+    }
+
     /// Ranks the replica for clients, who get only those of the lowest rank. `None`: useless.
     pub fn rank(&self, block: &Block) -> Option<u8> {
         match self.condition(block) {
@@ -118,6 +129,11 @@ impl Holder {
             Condition::Outdated => None,
         }
     }
+}
+
+/// What a holder should have: the block of a row, or an internal block of its group.
+pub(crate) fn part(row: &FileBlock, holder: &Holder) -> Block {
+    Group::of(row).map_or(row.block, |group| group.part(holder))
 }
 
 /// Which cluster has written a block.
@@ -137,35 +153,40 @@ pub(crate) enum Origin {
 
 pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holder]) -> Origin {
     let live = holders.iter().filter(|holder| holder.standing.is_live);
+    let number = block_number(id);
     match live.map(|holder| holder.replica.generation_stamp).max() {
-        stamp if is_foreign(id, stamp.unwrap_or(0)) => Origin::Foreign,
+        stamp if is_foreign(number, stamp.unwrap_or(0)) => Origin::Foreign,
         Some(stamp) if is_future(pool, jumps, id, stamp) => Origin::Future(id, stamp),
         _ if is_future(pool, jumps, id, 0) => Origin::Foreign,
         _ if pool.holds(id) => Origin::Held,
-        _ if pool.gaps.iter().any(|gap| gap.contains(&id)) => Origin::Gap,
-        _ if jump_over(jumps, id, |counters| counters.block).is_some() => Origin::Gap,
+        _ if pool.gaps.iter().any(|gap| gap.contains(&number)) => Origin::Gap,
+        _ if jump_over(jumps, number, |counters| counters.block).is_some() => Origin::Gap,
         _ => Origin::Own,
     }
 }
 
-fn is_foreign(id: u64, stamp: u64) -> bool {
-    id <= LAST_RESERVED_BLOCK || id.max(stamp) >= IMPOSSIBLE
+fn is_foreign(number: u64, stamp: u64) -> bool {
+    number <= LAST_RESERVED_BLOCK || number.max(stamp) >= IMPOSSIBLE
 }
 
 /// Whether the namespace has neither given out a block id or a generation stamp, nor given it up.
 pub(crate) fn is_future(pool: &BlockPool, jumps: &[Jump], id: u64, stamp: u64) -> bool {
-    Counters { block: id, stamp }.lead(Counters::of(pool)) > 0 || is_jumped_over(jumps, id, stamp)
+    Counters { block: block_number(id), stamp }.lead(Counters::of(pool)) > 0
+        || is_jumped_over(jumps, id, stamp)
 }
 
 /// Whether a block id or a generation stamp is in a jump that is no gap.
 pub(crate) fn is_jumped_over(jumps: &[Jump], id: u64, stamp: u64) -> bool {
-    let over = [jump_over(jumps, id, |at| at.block), jump_over(jumps, stamp, |at| at.stamp)];
+    let over =
+        [jump_over(jumps, block_number(id), |at| at.block), jump_over(jumps, stamp, |at| at.stamp)];
     over.into_iter().flatten().any(|jump| !jump.is_gap)
 }
 
 /// Returns the highest id and generation stamp of the replicas that metafs can have written.
 pub(crate) fn highest<'a>(replicas: impl IntoIterator<Item = &'a Replica>) -> Counters {
-    let all = replicas.into_iter().map(|r| Counters { block: r.block, stamp: r.generation_stamp });
+    let all = replicas
+        .into_iter()
+        .map(|r| Counters { block: block_number(r.block), stamp: r.generation_stamp });
     all.filter(|at| !is_foreign(at.block, at.stamp)).fold(Counters::default(), Counters::max)
 }
 
@@ -207,13 +228,14 @@ fn is_misplaced(block: &Block, replication: u16, holders: &[Holder], has_racks: 
 
 /// Whether a block has exactly the replicas that it should have, so that no other rule applies.
 ///
-/// Each replica comes with its rack, if its DataNode is in service.
+/// Each replica comes with its rack, if its DataNode is in service. Groups get the full check.
 pub(crate) fn is_sound<'a>(
     stored: &StoredBlock,
     mut replicas: impl Iterator<Item = (Option<&'a str>, Replica)>,
     has_racks: bool,
 ) -> bool {
-    let FileBlock { block, pipeline: None, recovery: None, .. } = stored.block else {
+    let FileBlock { block, pipeline: None, recovery: None, striping: None, .. } = stored.block
+    else {
         return false;
     };
     let Block { id, generation_stamp, length } = block;
@@ -231,9 +253,9 @@ pub(crate) fn is_sound<'a>(
 /// How urgently a block needs more replicas. The most urgent comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Priority {
-    /// At most one replica is in service.
+    /// At most one replica is in service, or a group has no spare index there.
     LastReplica,
-    /// It has less than a third of its replicas.
+    /// It has less than a third of its replicas, or a group at most a third of its spare indices.
     VeryLow,
     Low,
     /// It has enough replicas, but all in one rack.
@@ -286,13 +308,26 @@ pub(crate) fn surplus<'a>(
     needs_room: bool,
 ) -> Surplus<'a> {
     let replication = usize::from(replication).max(1);
+    surplus_by(block, replication, holders, needs_room, |keep| {
+        least_useful(keep, replication, policy)
+    })
+}
+
+/// Like [`surplus`]. `choose` returns the position of the replica to delete, of several good ones.
+fn surplus_by<'a>(
+    block: &Block,
+    replication: usize,
+    holders: &'a [Holder],
+    needs_room: bool,
+    choose: impl Fn(&[&Holder]) -> usize,
+) -> Surplus<'a> {
     let counting = || holders.iter().filter(|holder| holder.counts(block));
     let mut keep: Vec<&Holder> = counting().filter(|holder| holder.is_safe(block)).collect();
     let mut delete = Vec::new();
     // The best replica to delete may be on a DataNode that is about to be verified.
     let is_known = counting().all(|h| h.standing.is_verified || h.standing.is_stale);
     while is_known && keep.len() > replication {
-        delete.push(keep.remove(least_useful(&keep, replication, policy)));
+        delete.push(keep.remove(choose(&keep)));
     }
     let mut is_postponed = counting().count() - delete.len() > replication;
     let has_enough = keep.len() >= replication;
@@ -374,6 +409,9 @@ pub(crate) fn needs(
     holders: &[Holder],
     leaving: &Holder,
 ) -> bool {
+    if let Some(group) = Group::of(block) {
+        return group.needs(block.is_being_written(), holders, leaving);
+    }
     let version = &block.block;
     let is_current = |holder: &Holder| holder.condition(version) != Condition::Outdated;
     let mut others = holders.iter().filter(|holder| holder.standing.is_in_service());
@@ -390,10 +428,11 @@ pub(crate) fn needs(
 }
 
 /// Whether a block whose length is final can only be copied after its replicas were cut to it.
+/// A group is never cut: that would drop its last stripe.
 pub(crate) fn needs_trimming(block: &Block, holders: &[Holder]) -> bool {
     let has =
         |condition| holders.iter().any(|h| h.standing.is_live && h.condition(block) == condition);
-    has(Condition::Newer) && !has(Condition::Good)
+    block.id < crate::row::FIRST_GROUP && has(Condition::Newer) && !has(Condition::Good)
 }
 
 /// What has become of a block since the time of a restored namespace.
@@ -415,6 +454,9 @@ pub(crate) fn fate(stored: Option<&FileBlock>, origin: Origin, holders: &[Holder
         let is_later = matches!(origin, Origin::Gap | Origin::Future(..));
         return if is_later && !holders.is_empty() { Fate::Orphaned } else { Fate::Unchanged };
     };
+    if let Some(group) = Group::of(stored) {
+        return group.fate(stored.is_being_written(), holders);
+    }
     let (block, is_final) = (&stored.block, !stored.is_being_written());
     let live = || holders.iter().filter(|holder| holder.standing.is_live);
     let has_data = |holder: &Holder| match holder.condition(block) {
@@ -438,7 +480,11 @@ pub(crate) fn fate(stored: Option<&FileBlock>, origin: Origin, holders: &[Holder
 }
 
 /// Whether no replica of a block can be copied, even if dead DataNodes return.
-pub(crate) fn is_ruined(block: &Block, holders: &[Holder]) -> bool {
+pub(crate) fn is_ruined(row: &FileBlock, holders: &[Holder]) -> bool {
+    if let Some(group) = Group::of(row) {
+        return group.is_ruined(holders);
+    }
+    let block = &row.block;
     holders.iter().all(|h| matches!(h.condition(block), Condition::Corrupt | Condition::Outdated))
 }
 

@@ -7,6 +7,7 @@ const BLOCK: Block = Block { id: LAST_RESERVED_BLOCK + 1, generation_stamp: 1002
 /// Returns safe replicas in these racks. Their storages have the numbers from 1 on.
 fn holders(racks: &str) -> Vec<Holder> {
     let holder = |(number, rack): (u32, char)| Holder {
+        datanode: number as usize,
         storage: StorageNumber::new(number).unwrap(),
         kind: StorageKind::Disk,
         replica: Replica {

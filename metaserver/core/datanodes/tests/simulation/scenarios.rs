@@ -50,7 +50,7 @@ fn blocks_at_risk_are_counted_while_their_datanode_is_dead() {
     cluster.datanodes[1].kill();
     cluster.run(DEAD_AFTER + 5);
     assert_eq!(cluster.status().missing, 2);
-    let risks = BlockRisks { missing_unreplicated: 1, unreported: 0, removed: 0, last_replica: 1 };
+    let risks = BlockRisks { missing_unreplicated: 1, last_replica: 1, ..BlockRisks::default() };
     assert_eq!(cluster.known().block_risks(), Some(risks));
     cluster.datanodes[0].is_down = false;
     cluster.run(60);

@@ -39,7 +39,7 @@ pub(super) fn to_protos(
     commands: Commands,
     pool: &str,
 ) -> Vec<DatanodeCommandProto> {
-    let Commands { register, delete, copy, recover, balancer_bandwidth } = commands;
+    let Commands { register, delete, copy, recover, balancer_bandwidth, .. } = commands;
     let mut protos = Vec::new();
     // Each command gets a thread. A copy that waited behind slow recoveries could start after the
     // next attempt has ended, and overwrite its result.

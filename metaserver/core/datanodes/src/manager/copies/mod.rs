@@ -1,5 +1,7 @@
 //! Orders copies of replicas, the most urgent first, and limits how many a DataNode makes at once.
 
+mod groups;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
@@ -14,7 +16,9 @@ use super::round::Round;
 use crate::block_set::{BlockQueue, BlockSet};
 use crate::datanode::Datanode;
 use crate::reservations::Purpose;
-use crate::rules::{Condition, Holder, Priority, is_in_maintenance};
+use crate::row::replica_ids;
+use crate::rules::groups::Group;
+use crate::rules::{self, Condition, Holder, Priority, is_in_maintenance};
 use crate::state::State;
 use crate::storage_types::{Fallback, Types};
 use crate::{CopyCommand, Location, STALE_AFTER, placement};
@@ -43,16 +47,28 @@ pub(super) enum Attempt {
     },
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Job {
+    Copy,
+    Repair,
+    /// A client has written the replicas, and only their reports are due.
+    Reports,
+}
+
 #[derive(Debug)]
 struct Pending {
+    /// The block or the group.
     block: Block,
-    /// The UUIDs of the source, and then of the targets.
+    /// They determine how long it may take.
+    bytes: u64,
+    /// The UUIDs of the source of a copy, and then of the targets. The first one gets the command.
     datanodes: Vec<String>,
+    /// What it adds to [`Copies::load`].
+    loads: Vec<(String, u64)>,
     /// When it was ordered, or sent.
     since: Instant,
     is_sent: bool,
-    /// `false`: a client has written the replicas, and only their reports are due. It has no source.
-    is_copy: bool,
+    job: Job,
 }
 
 impl Pending {
@@ -61,6 +77,7 @@ impl Pending {
         if !self.is_sent
             && let Some(source) = self.datanodes.first().and_then(|uuid| state.datanodes.get(uuid))
             && !source.orders.copies.contains_key(&self.block.id)
+            && !source.orders.repairs.contains_key(&self.block.id)
         {
             (self.since, self.is_sent) = (source.last_seen, true);
         }
@@ -68,7 +85,7 @@ impl Pending {
 
     /// The heartbeats tell the time, because a report may still wait in front of a busy leader.
     fn has_failed(&self, state: &State, now: Instant) -> bool {
-        let timeout = TIMEOUT + Duration::from_secs(self.block.length >> 20);
+        let timeout = TIMEOUT + Duration::from_secs(self.bytes >> 20);
         let answering = |uuid: &String| state.datanodes.get(uuid).filter(|own| !own.is_stale(now));
         let seen = self.datanodes.iter().map(|uuid| answering(uuid).map(|own| own.last_seen));
         // A DataNode that sends only lifelines is not stale, and would stop that clock.
@@ -139,27 +156,15 @@ impl Copies {
         is_turn: bool,
     ) -> Attempt {
         let block = &stored.block;
-        if self.pending.contains_key(&block.id) {
-            return Attempt::Accepted;
-        }
-        // A replica whose deletion was ordered may have become the last one.
-        let is_source = |h: &&Holder| h.condition(block) == Condition::Good && !h.standing.is_stale;
-        let sources = || holders.iter().filter(is_source);
-        if !round.may_command || round.awaits_reports || sources().next().is_none() {
-            return Attempt::NotNow;
-        }
-        let queue = &mut self.queues[priority as usize].blocks;
-        if !is_turn {
-            if !queue.contains(block.id) {
-                self.fresh.insert(block.id);
-            }
-            queue.insert(block.id);
-            return Attempt::Accepted;
+        let sources = || holders.iter().filter(|holder| holder.is_source(block));
+        let has_source = sources().next().is_some();
+        if let Some(attempt) = self.wait(round, block.id, priority, has_source, is_turn) {
+            return attempt;
         }
         let is_busy = |uuid: &str| self.busy.contains(uuid);
         let idle = sources().map(|holder| state.uuid(holder)).filter(|uuid| !is_busy(uuid));
         let Some(source) = idle.choose(&mut self.rng).map(str::to_owned) else {
-            queue.insert(block.id);
+            self.queues[priority as usize].blocks.insert(block.id);
             return Attempt::Accepted;
         };
         let mut request = placement_request(state, round, stored, holders, lacking);
@@ -169,20 +174,9 @@ impl Copies {
             may_receive(datanode, block, round)
                 && full_rack.is_none_or(|holder| holder.standing.rack != datanode.rack)
         };
-        let others = self.busy.iter().filter(|uuid| !request.excluded.contains(uuid));
-        let known = others.filter_map(|uuid| state.datanodes.get(uuid));
-        let mut busy = known.filter(|&datanode| is_fit(datanode)).peekable();
-        let (has_busy, wanted) = (busy.peek().is_some(), request.types.wanted(lacking));
-        if busy.any(|own| {
-            own.service == Service::InService && state.room_on(own, &wanted, block.length).is_some()
-        }) {
-            // Otherwise a large repair would put most of its copies on a fallback type.
-            request.types.fallback = Fallback::None;
-        }
-        let is_free = |own: &Datanode| is_fit(own) && !is_busy(&own.registration.uuid);
-        let targets = state.choose(&request, &is_free, &mut self.rng, round.now);
+        let (targets, has_busy) = self.choose(state, round, &mut request, &is_fit);
         if targets.is_empty() {
-            queue.set(block.id, has_busy);
+            self.queues[priority as usize].blocks.set(block.id, has_busy);
             return if !has_busy {
                 let mut bad = holders.iter().filter(|own| own.condition(block) != Condition::Good);
                 let needs_room = !state.has_types
@@ -193,30 +187,90 @@ impl Copies {
                 Attempt::Accepted
             };
         }
-        self.order(state, source, CopyCommand { block: *block, targets }, round.now);
+        self.order(state, *block, source, CopyCommand { block: *block, targets }, round.now);
         Attempt::Accepted
     }
 
-    fn order(&mut self, state: &mut State, source: String, command: CopyCommand, now: Instant) {
+    /// Returns why a block gets no order now. Queues it if only its turn is lacking.
+    fn wait(
+        &mut self,
+        round: &Round,
+        id: u64,
+        priority: Priority,
+        has_source: bool,
+        is_turn: bool,
+    ) -> Option<Attempt> {
+        if self.pending.contains_key(&id) {
+            return Some(Attempt::Accepted);
+        }
+        if !round.may_command || round.awaits_reports || !has_source {
+            return Some(Attempt::NotNow);
+        }
+        if is_turn {
+            return None;
+        }
+        let queue = &mut self.queues[priority as usize].blocks;
+        if !queue.contains(id) {
+            self.fresh.insert(id);
+        }
+        queue.insert(id);
+        Some(Attempt::Accepted)
+    }
+
+    /// Chooses targets that are not busy. Also returns whether a busy DataNode is fit.
+    fn choose(
+        &mut self,
+        state: &State,
+        round: &Round,
+        request: &mut placement::Request,
+        is_fit: &dyn Fn(&Datanode) -> bool,
+    ) -> (Vec<Location>, bool) {
+        let others = self.busy.iter().filter(|uuid| !request.excluded.contains(uuid));
+        let known = others.filter_map(|uuid| state.datanodes.get(uuid));
+        let mut busy = known.filter(|&datanode| is_fit(datanode)).peekable();
+        let (has_busy, wanted) = (busy.peek().is_some(), request.types.wanted(request.replicas));
+        if busy.any(|own| {
+            own.service == Service::InService
+                && state.room_on(own, &wanted, request.block_size).is_some()
+        }) {
+            // Otherwise a large repair would put most of its copies on a fallback type.
+            request.types.fallback = Fallback::None;
+        }
+        let is_free = |own: &Datanode| is_fit(own) && !self.busy.contains(&own.registration.uuid);
+        (state.choose(request, &is_free, &mut self.rng, round.now), has_busy)
+    }
+
+    /// `row`: the block of the command, or its group.
+    fn order(
+        &mut self,
+        state: &mut State,
+        row: Block,
+        source: String,
+        command: CopyCommand,
+        now: Instant,
+    ) {
         let Some(datanode) = state.datanodes.get_mut(&source) else { return };
         let block = command.block;
         let targets = Vec::from_iter(command.targets.iter().map(Location::target));
         let uuids = targets.iter().map(|to| to.datanode.clone());
         let datanodes: Vec<String> = [source].into_iter().chain(uuids).collect();
         tracing::debug!(%block, ?datanodes, "ordering a copy");
-        for uuid in &datanodes {
+        datanode.orders.copies.insert(row.id, command);
+        state.reserve(block.id, &targets, block.length, Purpose::Copy);
+        let loads = datanodes.iter().map(|uuid| (uuid.clone(), load_of(&block))).collect();
+        let (block, bytes, job) = (row, block.length, Job::Copy);
+        self.begin(Pending { block, bytes, datanodes, loads, since: now, is_sent: false, job });
+    }
+
+    fn begin(&mut self, pending: Pending) {
+        for (uuid, more) in &pending.loads {
             let load = self.load.entry(uuid.clone()).or_default();
-            *load += load_of(&block);
+            *load += more;
             if *load >= MAX_LOAD {
                 self.busy.insert(uuid.clone());
             }
         }
-        datanode.orders.copies.insert(block.id, command);
-        state.reserve(block.id, &targets, block.length, Purpose::Copy);
-        self.pending.insert(
-            block.id,
-            Pending { block, datanodes, since: now, is_sent: false, is_copy: true },
-        );
+        self.pending.insert(pending.block.id, pending);
     }
 
     /// As in HDFS, a finished block is not copied while the reports of its pipeline are due.
@@ -232,19 +286,29 @@ impl Copies {
             self.awaited.remove(id);
             return;
         };
-        let block = finished.block.block;
-        let reserved = state.reservations.unreported(id).filter_map(|at| state.datanodes.at(at));
+        let (row, block) = (&finished.block, finished.block.block);
+        let group = Group::of(row);
+        // No DataNode reports an internal block without bytes.
+        let written = replica_ids(id)
+            .zip(0_u8..)
+            .filter(|(_, index)| group.is_none_or(|group| group.internal(*index).length > 0));
+        let reserved = written.flat_map(|(id, _)| state.reservations.unreported(id));
+        let reserved = reserved.filter_map(|at| state.datanodes.at(at));
         let mut datanodes = Vec::from_iter(reserved.map(|own| own.registration.uuid.clone()));
         // A long write outlasts its reservations, and a new leader has none.
-        let finishing = holders
-            .iter()
-            .filter(|own| own.condition(&block) == Condition::Finishing && !own.standing.is_stale);
+        let finishing = holders.iter().filter(|own| {
+            own.condition(&rules::part(row, own)) == Condition::Finishing && !own.standing.is_stale
+        });
         datanodes.extend(finishing.map(|own| state.uuid(own).to_owned()));
         if datanodes.is_empty() {
             self.awaited.remove(id);
         } else if !self.awaited.contains(id) {
             self.awaited.insert(id);
-            let reports = Pending { block, datanodes, since: now, is_sent: true, is_copy: false };
+            // A group may have no spare, so its repair waits only for a few heartbeats.
+            let bytes = if group.is_some() { 0 } else { block.length };
+            let (loads, job) = (Vec::new(), Job::Reports);
+            let reports =
+                Pending { block, bytes, datanodes, loads, since: now, is_sent: true, job };
             self.pending.entry(block.id).or_insert(reports);
         }
     }
@@ -257,15 +321,16 @@ impl Copies {
         stored: Option<&StoredBlock>,
         holders: &[Holder],
     ) {
-        let Some(Pending { block, datanodes, is_copy, .. }) = self.pending.get(&id) else { return };
-        let has = |uuid: &String| {
-            holders.iter().any(|h| h.condition(block) == Condition::Good && state.uuid(h) == uuid)
+        let Some(Pending { block, datanodes, job, .. }) = self.pending.get(&id) else { return };
+        let is_good = |own: &Holder| {
+            stored.is_some_and(|s| own.condition(&rules::part(&s.block, own)) == Condition::Good)
         };
+        let has = |uuid: &String| holders.iter().any(|h| is_good(h) && state.uuid(h) == uuid);
         let is_wanted =
             stored.is_some_and(|s| s.block.block == *block && !s.block.is_being_written());
         if !is_wanted
             || datanodes.iter().all(has)
-            || (*is_copy && !datanodes.first().is_some_and(has))
+            || (*job == Job::Copy && !datanodes.first().is_some_and(has))
         {
             self.end(state, id);
         }
@@ -282,19 +347,22 @@ impl Copies {
     }
 
     fn end(&mut self, state: &mut State, id: u64) {
-        let Some(Pending { block, datanodes, is_copy: true, .. }) = self.pending.remove(&id) else {
+        let Some(Pending { loads, .. }) = self.pending.remove(&id) else {
             return;
         };
-        for uuid in &datanodes {
+        for (uuid, less) in &loads {
             if let Some(load) = self.load.get_mut(uuid) {
-                *load -= load_of(&block);
+                *load -= less;
                 if *load < MAX_LOAD {
                     self.busy.remove(uuid);
                 }
             }
             if let Some(datanode) = state.datanodes.get_mut(uuid) {
                 datanode.orders.copies.remove(&id);
-                state.reservations.release(id, datanode.index);
+                datanode.orders.repairs.remove(&id);
+                for replica in replica_ids(id) {
+                    state.reservations.release(replica, datanode.index);
+                }
             }
         }
     }
@@ -302,7 +370,8 @@ impl Copies {
 
 /// Whether a DataNode may get a copy of a block, if the placement chooses it.
 pub(super) fn may_receive(datanode: &Datanode, block: &Block, round: &Round) -> bool {
-    !datanode.is_stale(round.now) && !datanode.orders.deletions.contains_key(&block.id)
+    !datanode.is_stale(round.now)
+        && datanode.orders.deletions.range(replica_ids(block.id)).next().is_none()
 }
 
 /// Describes where the copies of a block may go.
@@ -313,10 +382,11 @@ pub(super) fn placement_request(
     holders: &[Holder],
     lacking: usize,
 ) -> placement::Request {
-    let block = &stored.block;
+    let part = |holder: &Holder| rules::part(stored, holder);
     let uuid = |holder: &Holder| state.uuid(holder).to_owned();
-    let counting = || holders.iter().filter(|holder| holder.counts(block));
-    let staying = holders.iter().filter(|own| own.counts(block) || is_in_maintenance(block, own));
+    let counting = || holders.iter().filter(|holder| holder.counts(&part(holder)));
+    let staying =
+        holders.iter().filter(|own| own.counts(&part(own)) || is_in_maintenance(&part(own), own));
     placement::Request {
         types: Types {
             policy: stored.tier,
@@ -325,7 +395,7 @@ pub(super) fn placement_request(
             existing: staying.map(|holder| holder.kind).collect(),
         },
         replicas: lacking,
-        block_size: block.length,
+        block_size: Group::of(stored).map_or(stored.block, |group| group.internal(0)).length,
         existing: counting().map(uuid).collect(),
         excluded: holders.iter().map(uuid).collect(),
         ..placement::Request::default()

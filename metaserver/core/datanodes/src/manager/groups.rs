@@ -1,0 +1,65 @@
+//! Checks a committed group, and counts the groups among the findings.
+
+use metafs_namespace::blocks::FileBlock;
+
+use super::round::Round;
+use super::{Manager, deletions};
+use crate::GroupCounts;
+use crate::row::FIRST_GROUP;
+use crate::rules::groups::Group;
+use crate::rules::{Holder, Priority, Surplus};
+use crate::state::State;
+
+impl Manager {
+    pub(super) fn check_group(
+        &mut self,
+        state: &mut State,
+        round: &Round,
+        (row, group): (&FileBlock, Group),
+        holders: &[Holder],
+        may_copy: bool,
+    ) {
+        let id = group.id.get();
+        self.spread = Some(round.spread);
+        let health = group.health(holders, round.spread);
+        let is_readable = health.in_service + health.leaving >= group.needed();
+        self.findings.corrupt.set(id, health.corrupt > 0);
+        self.findings.missing.set(id, !is_readable && !self.first_reports.is_due(id));
+        let mut needs_room = false;
+        // What is left of a missing group is still copied from DataNodes that leave.
+        if let Some(shortage) = group.shortage(holders, round.spread) {
+            self.findings.under_replicated.set(id, is_readable);
+            self.findings.last_replica.set(id, is_readable && shortage.1 == Priority::LastReplica);
+            let attempt =
+                self.copies.request_group(state, round, (row, group), holders, shortage, may_copy);
+            needs_room = self.note_attempt(id, attempt, may_copy);
+        }
+        if !is_readable {
+            return;
+        }
+        let Surplus { delete, keep, is_postponed } =
+            group.surplus(row.tier, holders, round.spread, needs_room);
+        if is_postponed || !(round.may_command || delete.is_empty()) {
+            self.postpone(state, id, holders);
+        }
+        for holder in delete.into_iter().filter(|_| round.may_command) {
+            let keep = keep.iter().map(|own| (group.part(own), own.storage)).collect();
+            if !deletions::order_beside(state, holder, Some(keep), round.now) {
+                self.findings.throttled.blocks.insert(id);
+            }
+        }
+    }
+
+    pub(super) fn group_counts(&self, is_behind: bool) -> GroupCounts {
+        let found = &self.findings;
+        let future = found.future.range(FIRST_GROUP..);
+        GroupCounts {
+            under_replicated: found.under_replicated.groups(),
+            missing: found.missing.groups(),
+            corrupt: found.corrupt.groups(),
+            last_replica: found.last_replica.groups(),
+            pending_deletions: self.internal_deletions + found.throttled.blocks.groups(),
+            from_future: if is_behind { future.count() as u64 } else { 0 },
+        }
+    }
+}

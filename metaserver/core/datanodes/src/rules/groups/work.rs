@@ -1,0 +1,70 @@
+//! Decides what a group needs next, and how urgently.
+
+use metafs_namespace::settings::Service;
+
+use super::{Group, Indices, Spread};
+use crate::rules::{Condition, Holder, Priority, is_in_maintenance};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Work {
+    /// A DataNode computes these indices from the others.
+    Rebuild(Indices),
+    /// This index exists, but needs another DataNode.
+    Copy(u8),
+    /// This index exists, but needs a rack with fewer indices.
+    Move(u8),
+    /// Too few DataNodes answer.
+    Wait,
+}
+
+impl Group {
+    /// The replicas that a DataNode can read for a copy or a repair.
+    pub fn sources<'a>(&self, holders: &'a [Holder]) -> Vec<&'a Holder> {
+        self.select(holders, Holder::is_source).collect()
+    }
+
+    /// Returns the next step for a group whose length is final. `None`: it lacks nothing.
+    pub fn shortage(&self, holders: &[Holder], spread: Spread) -> Option<(Work, Priority)> {
+        let present = self.indices(holders, Holder::counts);
+        let available = self.indices(holders, Holder::is_source);
+        let lacking = self.lacking(holders, present, available);
+        if lacking.count() == 0 {
+            let (holder, crowding) = self.most_crowded(holders, spread)?;
+            return Some(match crowding.shares_datanode {
+                _ if holder.standing.is_stale => (Work::Wait, Priority::Misplaced),
+                true => (Work::Copy(holder.index()), Priority::Low),
+                false => (Work::Move(holder.index()), Priority::Misplaced),
+            });
+        }
+        let lost = lacking.without(available);
+        let work = if lost.count() > 0 && available.count() >= self.needed() {
+            Work::Rebuild(lost)
+        } else {
+            lacking.without(lost).iter().next().map_or(Work::Wait, Work::Copy)
+        };
+        let priority = match present.count().saturating_sub(self.needed()) {
+            0 => Priority::LastReplica,
+            spare if spare * 3 <= usize::from(self.striping.parity) => Priority::VeryLow,
+            _ => Priority::Low,
+        };
+        Some((work, priority))
+    }
+
+    /// The indices that need a replica in service.
+    ///
+    /// Those in maintenance come back. They are replaced only to keep one spare index, and never
+    /// for a single DataNode.
+    fn lacking(&self, holders: &[Holder], present: Indices, available: Indices) -> Indices {
+        let leaving = self.indices(holders, |own, part| {
+            own.standing.service == Service::Decommission
+                && own.condition(part) != Condition::Outdated
+        });
+        let returning = self.indices(holders, |own, part| is_in_maintenance(part, own));
+        let returning = returning.without(present).without(leaving);
+        // An index that can be copied is the cheaper one to replace.
+        let silent = returning.without(available);
+        let excused = silent.iter().chain(returning.without(silent).iter());
+        let limit = usize::from(self.striping.parity).saturating_sub(1).max(1);
+        self.wanted().without(present).without(excused.take(limit).collect())
+    }
+}
