@@ -3,34 +3,34 @@
 //! Storages have numbers. The *version* of a replica is its generation stamp, length and state. Up
 //! to three replicas of one version fit into the *slot* of a block, which has 21 bytes.
 //! The slots are in *pages* by block id. Where a block has more replicas, or replicas of several
-//! versions, a table has them.
+//! versions, a table has them. All internal blocks of a group share one slot of 84 bytes.
 //!
 //! There are no lists of blocks by storage. To remove the replicas of a storage, [`ReplicaMap`]
 //! scans all slots, in steps.
 
+mod group_slot;
+mod layer;
 mod pages;
 mod slot;
 
-use std::collections::BTreeMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use crate::Replica;
-use pages::Pages;
-use slot::{Entry, Slot};
-pub use slot::{MAX_STORAGE_NUMBER, StorageNumber};
+use metafs_types::striping::{GroupId, InternalId};
 
-/// The replicas of the blocks whose slots are too small for them. A hash table would stop all
-/// calls while it grows.
-type Table = BTreeMap<u64, Box<[Entry]>>;
+use crate::Replica;
+use group_slot::GroupSlot;
+use layer::Layer;
+use slot::{Entry, Packed, Slot};
+pub use slot::{MAX_STORAGE_NUMBER, StorageNumber};
 
 /// Limit of replicas of one block. More are ignored. HDFS allows 512 (`dfs.replication.max`).
 const MAX_REPLICAS: usize = 1000;
 
 #[derive(Debug, Default)]
 pub struct ReplicaMap {
-    pages: Pages,
-    table: Table,
+    plain: Layer<Slot>,
+    groups: Layer<GroupSlot>,
     /// Number of replicas by storage number.
     counts: Vec<AtomicU64>,
 }
@@ -38,24 +38,13 @@ pub struct ReplicaMap {
 impl ReplicaMap {
     /// Adds a replica, in place of another version on the same storage.
     pub fn insert(&mut self, replica: &Replica, storage: StorageNumber) {
-        let entry = (storage, *replica);
-        self.pages.update(replica.block, |slot| {
-            let is_new = slot.insert(entry).unwrap_or_else(|| {
-                let mut is_new = false;
-                change(replica.block, slot, &mut self.table, |entries| {
-                    let before = entries.len();
-                    entries.retain(|(other, _)| *other != storage);
-                    if entries.len() < MAX_REPLICAS {
-                        entries.push(entry);
-                    }
-                    is_new = entries.len() > before;
-                });
-                is_new
-            });
-            if is_new {
-                *count(&mut self.counts, storage) += 1;
-            }
-        });
+        let is_new = match InternalId::of(replica.block) {
+            None => self.plain.insert(replica, storage),
+            Some(_) => self.groups.insert(replica, storage),
+        };
+        if is_new {
+            *count(&mut self.counts, storage) += 1;
+        }
     }
 
     /// Adds the replicas that `may_add` accepts, that fit into their slots, and whose blocks are
@@ -70,30 +59,28 @@ impl ReplicaMap {
         may_add: impl Fn(&Replica) -> bool,
     ) -> Vec<Replica> {
         let Some(count) = self.counts.get(storage.get() as usize) else { return replicas.to_vec() };
-        let mut added = 0;
-        let others = self.pages.fill(replicas, |replica, slot| {
-            let is_here = |(at, _): &Entry| *at == storage || siblings.contains(at);
-            if let Some(known) = slot.entries(replica.block).find(is_here) {
-                return known == (storage, *replica);
-            }
-            let is_added = may_add(replica) && slot.insert((storage, *replica)).is_some();
-            added += u64::from(is_added);
-            is_added
-        });
-        count.fetch_add(added, Relaxed);
+        let is_plain = |replica: &Replica| InternalId::of(replica.block).is_none();
+        let mut others = Vec::new();
+        for run in replicas.chunk_by(|one, next| is_plain(one) == is_plain(next)) {
+            let (left, added) = match run.first().is_some_and(is_plain) {
+                true => self.plain.add_shared(run, storage, siblings, &may_add),
+                false => self.groups.add_shared(run, storage, siblings, &may_add),
+            };
+            count.fetch_add(added, Relaxed);
+            others.extend(left);
+        }
         others
     }
 
     /// Removes the replica of a block from a storage, whatever its version.
     pub fn remove(&mut self, block: u64, storage: StorageNumber) {
-        self.pages.update(block, |slot| {
-            retain(block, slot, &mut self.table, |other| {
-                if other == storage {
-                    *count(&mut self.counts, storage) -= 1;
-                }
-                other != storage
-            });
-        });
+        let is_removed = match InternalId::of(block) {
+            None => self.plain.remove(block, storage),
+            Some(_) => self.groups.remove(block, storage),
+        };
+        if is_removed {
+            *count(&mut self.counts, storage) -= 1;
+        }
     }
 
     /// Removes the replicas for which `keep` returns false. Each call handles a part of the blocks.
@@ -116,46 +103,78 @@ impl ReplicaMap {
 
     /// Calls `visit` for all replicas. Each call handles a part of them, like [`Self::retain`].
     pub fn scan(&self, start: u64, mut visit: impl FnMut(StorageNumber, Replica)) -> Option<u64> {
-        self.pages.scan(start, |block, slot| {
-            self.entries(block, slot).for_each(|(storage, replica)| visit(storage, replica));
-        })
+        if InternalId::of(start).is_some() {
+            return self.scan_groups(start, visit);
+        }
+        self.plain.scan(start, &mut visit).or_else(|| self.scan_groups(start, visit))
     }
 
-    /// Like [`Self::scan`], with only the ids of the blocks. It unpacks no version.
+    /// Like [`Self::scan`], with only the ids of the blocks. It is faster.
     pub fn scan_places(
         &self,
         start: u64,
         mut visit: impl FnMut(StorageNumber, u64),
     ) -> Option<u64> {
-        self.pages.scan(start, |block, slot| {
+        let of_slot = |block: u64, slot: Slot| {
             if slot.is_in_table() {
-                self.entries(block, slot).for_each(|(storage, _)| visit(storage, block));
+                self.plain.entries(block, slot).for_each(|(storage, _)| visit(storage, block));
             }
             for storage in slot.storages() {
                 visit(storage, block);
             }
-        })
+        };
+        let next = match InternalId::of(start) {
+            None => self.plain.pages.scan(start, of_slot),
+            Some(_) => None,
+        };
+        next.or_else(|| self.scan_groups(start, |storage, replica| visit(storage, replica.block)))
+    }
+
+    /// Groups follow all replicated blocks. A step never ends within a group.
+    fn scan_groups(&self, start: u64, visit: impl FnMut(StorageNumber, Replica)) -> Option<u64> {
+        let first = InternalId::of(start).map_or(0, |id| id.group().number());
+        self.groups.scan(first, visit).map(|number| GroupId::numbered(number).get())
     }
 
     /// Returns a random block id at which a scan can start.
     pub fn random_start(&self) -> u64 {
-        self.pages.random_start()
+        match rand::random_range(0..self.blocks().max(1)) < self.groups() {
+            true => GroupId::numbered(self.groups.pages.random_start()).get(),
+            false => self.plain.pages.random_start(),
+        }
     }
 
-    /// Returns the number of blocks with replicas.
+    /// Returns the number of blocks with replicas. A group counts once.
     pub fn blocks(&self) -> u64 {
-        self.pages.used() as u64
+        self.plain.pages.used() as u64 + self.groups()
     }
 
-    /// Returns the bytes on the heap. Each block in the table counts with four replicas.
+    /// Returns the number of groups with replicas.
+    pub fn groups(&self) -> u64 {
+        self.groups.pages.used() as u64
+    }
+
+    /// Returns the bytes on the heap. In the table, a block counts with four replicas, and a group
+    /// with ten.
     pub fn bytes(&self) -> u64 {
-        let in_table = 2 * size_of::<(u64, Box<[Entry]>)>() + 4 * size_of::<Entry>();
-        (self.pages.bytes() + self.table.len() * in_table) as u64
+        self.plain.bytes(4) + self.groups.bytes(10)
     }
 
-    /// Returns all replicas of a block.
+    /// Returns all replicas of a replicated or an internal block.
     pub fn replicas(&self, block: u64) -> impl Iterator<Item = (StorageNumber, Replica)> {
-        self.entries(block, self.pages.get(block))
+        match InternalId::of(block) {
+            None => Found::Plain(self.plain.entries(block, self.plain.pages.get(block))),
+            Some(id) => Found::Internal(self.internal_replicas(id)),
+        }
+    }
+
+    /// Returns the replicas of all internal blocks of a group, ordered by index.
+    pub fn group_replicas(&self, group: GroupId) -> impl Iterator<Item = (StorageNumber, Replica)> {
+        self.groups.entries(group.number(), self.groups.pages.get(group.number()))
+    }
+
+    fn internal_replicas(&self, id: InternalId) -> impl Iterator<Item = Entry> {
+        self.group_replicas(id.group()).filter(move |(_, own)| own.block == id.get())
     }
 
     /// Like [`Self::replicas`] for many blocks. It is fastest if their ids descend.
@@ -163,13 +182,11 @@ impl ReplicaMap {
         &self,
         blocks: impl Iterator<Item = u64>,
     ) -> impl Iterator<Item = impl Iterator<Item = Entry>> {
-        let mut cursor = self.pages.cursor();
-        blocks.map(move |block| self.entries(block, cursor.get(block)))
-    }
-
-    fn entries(&self, block: u64, slot: Slot) -> impl Iterator<Item = Entry> {
-        let rest = if slot.is_in_table() { self.table.get(&block) } else { None };
-        slot.entries(block).chain(rest.into_iter().flatten().copied())
+        let mut cursor = self.plain.pages.cursor();
+        blocks.map(move |block| match InternalId::of(block) {
+            None => Found::Plain(self.plain.entries(block, cursor.get(block))),
+            Some(id) => Found::Internal(self.internal_replicas(id)),
+        })
     }
 
     /// Returns the number of replicas on a storage.
@@ -186,31 +203,21 @@ fn count(counts: &mut Vec<AtomicU64>, storage: StorageNumber) -> &mut u64 {
     counts[index].get_mut()
 }
 
-/// Keeps the replicas of a block on the storages for which `keep` returns true.
-fn retain(
-    block: u64,
-    slot: &mut Slot,
-    table: &mut Table,
-    mut keep: impl FnMut(StorageNumber) -> bool,
-) {
-    if slot.is_in_table() {
-        change(block, slot, table, |entries| entries.retain(|(storage, _)| keep(*storage)));
-    } else {
-        slot.retain(keep);
-    }
+/// The replicas from a slot of either kind.
+pub(crate) enum Found<P, I> {
+    Plain(P),
+    Internal(I),
 }
 
-/// Changes the replicas of a block, and stores them in its slot or in the table.
-fn change(block: u64, slot: &mut Slot, table: &mut Table, f: impl FnOnce(&mut Vec<Entry>)) {
-    let mut entries: Vec<Entry> = slot.entries(block).collect();
-    if let Some(rest) = table.remove(&block) {
-        entries.extend(rest.into_vec());
-    }
-    f(&mut entries);
-    *slot = Slot::default();
-    if entries.iter().any(|entry| slot.insert(*entry).is_none()) {
-        *slot = Slot::IN_TABLE;
-        table.insert(block, entries.into_boxed_slice());
+impl<P: Iterator, I: Iterator<Item = P::Item>> Iterator for Found<P, I> {
+    type Item = P::Item;
+
+    #[inline]
+    fn next(&mut self) -> Option<P::Item> {
+        match self {
+            Self::Plain(replicas) => replicas.next(),
+            Self::Internal(replicas) => replicas.next(),
+        }
     }
 }
 

@@ -1,4 +1,5 @@
 //! The slots of all blocks by id, in under 40 bytes each however many ids are unused.
+//! Groups have pages of their own, in which their numbers serve as ids.
 //!
 //! Ids are divided into *cells*. A cell that is more than half full is a dense page, with a slot
 //! for each id. A sparse page lists the used slots of one or more cells. Sparse pages split and
@@ -13,10 +14,10 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use parking_lot::RwLock;
 
-use super::slot::Slot;
+use super::slot::{Packed, Slot};
 use crate::Replica;
 
-/// Ids in a cell. A dense page then fills an allocation of 8 KiB.
+/// Ids in a cell. A dense page then fills an allocation of 8 KiB, or of 32 KiB for groups.
 const CELL: u64 = (8192 / size_of::<Slot>()) as u64;
 
 /// Limit of ids that a sparse page spans, so that offsets have 32 bits.
@@ -35,37 +36,37 @@ const MIN_SPARSE: usize = 32;
 const STEP: usize = 4096;
 
 /// An offset in a page, as bytes so that there is no padding, and its slot.
-type Listed = ([u8; 4], Slot);
+type Listed<S> = ([u8; 4], S);
 
 #[derive(Debug)]
-enum Page {
+enum Page<S> {
     /// Ordered by offset.
-    Sparse(Vec<Listed>),
+    Sparse(Vec<Listed<S>>),
     Dense {
-        slots: Box<[Slot]>,
+        slots: Box<[S]>,
         used: usize,
     },
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Pages {
+pub(super) struct Pages<S> {
     /// By first id, which starts a cell. A page ends where the next one starts, at the latest.
-    pages: BTreeMap<u64, RwLock<Page>>,
+    pages: BTreeMap<u64, RwLock<Page<S>>>,
     used: AtomicUsize,
     bytes: AtomicUsize,
 }
 
 /// Finds the pages of many ids. If they descend in small steps, it walks instead of searching.
-pub(super) struct Cursor<'a> {
-    pages: &'a BTreeMap<u64, RwLock<Page>>,
+pub(super) struct Cursor<'a, S> {
+    pages: &'a BTreeMap<u64, RwLock<Page<S>>>,
     /// The last id, its page, and the pages before that.
     id: u64,
-    page: Option<(&'a u64, &'a RwLock<Page>)>,
-    earlier: btree_map::Range<'a, u64, RwLock<Page>>,
+    page: Option<(&'a u64, &'a RwLock<Page<S>>)>,
+    earlier: btree_map::Range<'a, u64, RwLock<Page<S>>>,
 }
 
-impl<'a> Cursor<'a> {
-    fn seek(&mut self, id: u64) -> Option<(&'a u64, &'a RwLock<Page>)> {
+impl<'a, S: Packed> Cursor<'a, S> {
+    fn seek(&mut self, id: u64) -> Option<(&'a u64, &'a RwLock<Page<S>>)> {
         let last = std::mem::replace(&mut self.id, id);
         if id > last || self.page.is_none_or(|(first, _)| first.saturating_sub(id) > 8 * CELL) {
             self.earlier = self.pages.range(..=id);
@@ -77,8 +78,8 @@ impl<'a> Cursor<'a> {
         self.page
     }
 
-    pub fn get(&mut self, id: u64) -> Slot {
-        let Some((first, page)) = self.seek(id) else { return Slot::default() };
+    pub fn get(&mut self, id: u64) -> S {
+        let Some((first, page)) = self.seek(id) else { return S::default() };
         let page = page.read_recursive();
         page.offset(*first, id).and_then(|offset| page.get(offset)).unwrap_or_default()
     }
@@ -88,7 +89,7 @@ fn cell(id: u64) -> u64 {
     id - id % CELL
 }
 
-impl Pages {
+impl<S: Packed> Pages<S> {
     /// Returns the number of slots that are not empty.
     pub fn used(&self) -> usize {
         self.used.load(Relaxed)
@@ -99,11 +100,11 @@ impl Pages {
         self.bytes.load(Relaxed)
     }
 
-    pub fn cursor(&self) -> Cursor<'_> {
+    pub fn cursor(&self) -> Cursor<'_, S> {
         Cursor { pages: &self.pages, id: 0, page: None, earlier: btree_map::Range::default() }
     }
 
-    pub fn get(&self, id: u64) -> Slot {
+    pub fn get(&self, id: u64) -> S {
         self.cursor().get(id)
     }
 
@@ -112,15 +113,18 @@ impl Pages {
     pub fn fill(
         &self,
         replicas: &[Replica],
-        mut add: impl FnMut(&Replica, &mut Slot) -> bool,
+        mut add: impl FnMut(&Replica, &mut S) -> bool,
     ) -> Vec<Replica> {
         let (mut others, mut used, mut bytes) = (Vec::new(), 0, 0);
         let (mut cursor, mut rest) = (self.cursor(), replicas);
-        while let Some(&Replica { block: last, .. }) = rest.last() {
+        while let Some(last) = rest.last().map(|replica| S::key(replica.block)) {
             let found = cursor.seek(last);
             let ids = found.map_or(0, |(first, _)| *first)..=last;
-            let count =
-                rest.iter().rev().take_while(|replica| ids.contains(&replica.block)).count();
+            let count = rest
+                .iter()
+                .rev()
+                .take_while(|replica| ids.contains(&S::key(replica.block)))
+                .count();
             let run;
             (rest, run) = rest.split_at(rest.len() - count);
             let Some((first, page)) = found else {
@@ -132,7 +136,7 @@ impl Pages {
             for replica in run {
                 let mut is_done = false;
                 let is_full = matches!(&*page, Page::Sparse(listed) if listed.len() >= MAX_SPARSE);
-                if !is_full && let Some(offset) = page.offset(*first, replica.block) {
+                if !is_full && let Some(offset) = page.offset(*first, S::key(replica.block)) {
                     page.update(offset, |slot| is_done = add(replica, slot));
                 }
                 if !is_done {
@@ -149,7 +153,7 @@ impl Pages {
     }
 
     /// Changes the slot of an id, which may be empty before and after.
-    pub fn update(&mut self, id: u64, change: impl FnOnce(&mut Slot)) {
+    pub fn update(&mut self, id: u64, change: impl FnOnce(&mut S)) {
         if let Some((&first, page)) = self.pages.range_mut(..=id).next_back()
             && let Some(offset) = page.get_mut().offset(first, id)
         {
@@ -165,7 +169,7 @@ impl Pages {
                 self.merge(first);
             }
         } else {
-            let mut slot = Slot::default();
+            let mut slot = S::default();
             change(&mut slot);
             if !slot.is_empty() {
                 self.put(&[(id, slot)]);
@@ -174,7 +178,7 @@ impl Pages {
     }
 
     /// Visits some used slots from the id `start` on. Returns where to continue, unless at the end.
-    pub fn scan(&self, start: u64, mut visit: impl FnMut(u64, Slot)) -> Option<u64> {
+    pub fn scan(&self, start: u64, mut visit: impl FnMut(u64, S)) -> Option<u64> {
         let from = self.pages.range(..=start).next_back().map_or(start, |(first, _)| *first);
         let mut scanned = 0;
         for (&first, page) in self.pages.range(from..) {
@@ -199,7 +203,7 @@ impl Pages {
     }
 
     /// Removes a page, and returns its used slots with their ids.
-    fn take(&mut self, first: u64) -> Vec<(u64, Slot)> {
+    fn take(&mut self, first: u64) -> Vec<(u64, S)> {
         let Some(page) = self.pages.remove(&first) else { return Vec::new() };
         let page = page.into_inner();
         *self.used.get_mut() -= page.used();
@@ -210,7 +214,7 @@ impl Pages {
     }
 
     /// Makes pages of ordered slots. No page may start among them.
-    fn put(&mut self, slots: &[(u64, Slot)]) {
+    fn put(&mut self, slots: &[(u64, S)]) {
         let (Some((low, _)), Some((high, _))) = (slots.first(), slots.last()) else { return };
         let first = cell(*low);
         let page = if slots.len() <= MAX_SPARSE {
@@ -250,8 +254,8 @@ impl Pages {
 
 /// Starts where the offset would be if the ids were evenly spread. Each step of a binary search
 /// would wait for another part of the memory.
-fn search(listed: &[Listed], offset: u32) -> Result<usize, usize> {
-    let at = |(at, _): &Listed| u32::from_ne_bytes(*at);
+fn search<S>(listed: &[Listed<S>], offset: u32) -> Result<usize, usize> {
+    let at = |(at, _): &Listed<S>| u32::from_ne_bytes(*at);
     let Some(last) = listed.last().map(at).filter(|last| *last >= offset) else {
         return Err(listed.len());
     };
@@ -265,14 +269,14 @@ fn search(listed: &[Listed], offset: u32) -> Result<usize, usize> {
     if at(&listed[place]) == offset { Ok(place) } else { Err(place) }
 }
 
-impl Page {
-    fn sparse(first: u64, slots: &[(u64, Slot)]) -> Self {
-        let list = |(id, slot): &(u64, Slot)| (((id - first) as u32).to_ne_bytes(), *slot);
+impl<S: Packed> Page<S> {
+    fn sparse(first: u64, slots: &[(u64, S)]) -> Self {
+        let list = |(id, slot): &(u64, S)| (((id - first) as u32).to_ne_bytes(), *slot);
         Self::Sparse(slots.iter().map(list).collect())
     }
 
-    fn dense(first: u64, used: &[(u64, Slot)]) -> Self {
-        let mut slots = vec![Slot::default(); CELL as usize].into_boxed_slice();
+    fn dense(first: u64, used: &[(u64, S)]) -> Self {
+        let mut slots = vec![S::default(); CELL as usize].into_boxed_slice();
         for (id, slot) in used {
             slots[(id - first) as usize] = *slot;
         }
@@ -288,8 +292,8 @@ impl Page {
 
     fn bytes(&self) -> usize {
         let slots = match self {
-            Self::Sparse(listed) => listed.capacity() * size_of::<Listed>(),
-            Self::Dense { slots, .. } => size_of_val::<[Slot]>(slots),
+            Self::Sparse(listed) => listed.capacity() * size_of::<Listed<S>>(),
+            Self::Dense { slots, .. } => size_of_val::<[S]>(slots),
         };
         // Nodes of a B-tree are about half full at worst.
         slots + 2 * size_of::<(u64, RwLock<Self>)>()
@@ -321,14 +325,14 @@ impl Page {
         }
     }
 
-    fn get(&self, offset: u32) -> Option<Slot> {
+    fn get(&self, offset: u32) -> Option<S> {
         match self {
             Self::Sparse(listed) => search(listed, offset).ok().map(|place| listed[place].1),
             Self::Dense { slots, .. } => Some(slots[offset as usize]),
         }
     }
 
-    fn update(&mut self, offset: u32, change: impl FnOnce(&mut Slot)) {
+    fn update(&mut self, offset: u32, change: impl FnOnce(&mut S)) {
         match self {
             Self::Sparse(listed) => {
                 let found = search(listed, offset);
@@ -355,7 +359,7 @@ impl Page {
         }
     }
 
-    fn for_each(&self, first: u64, mut visit: impl FnMut(u64, Slot)) {
+    fn for_each(&self, first: u64, mut visit: impl FnMut(u64, S)) {
         match self {
             Self::Sparse(listed) => {
                 for (offset, slot) in listed {

@@ -11,11 +11,32 @@ pub type StorageNumber = NonZeroU32;
 pub const MAX_STORAGE_NUMBER: u32 = (1 << 24) - 1;
 
 /// A storage's number in a slot, little-endian.
-type Place = [u8; 3];
+pub(super) type Place = [u8; 3];
 
-const FREE: Place = [0; 3];
+pub(super) const FREE: Place = [0; 3];
 
 pub(super) type Entry = (StorageNumber, Replica);
+
+/// A kind of slot. The default is empty.
+pub(super) trait Packed: Copy + Default + 'static {
+    /// The table has all replicas, and the slot has none.
+    const IN_TABLE: Self;
+
+    /// The place of a replica's slot in the pages. It rises with the id.
+    fn key(block: u64) -> u64;
+
+    fn is_in_table(&self) -> bool;
+
+    fn is_empty(&self) -> bool;
+
+    fn entries(self, key: u64) -> impl Iterator<Item = Entry>;
+
+    /// Adds a replica. Returns whether its storage had none; `None`: it does not fit.
+    fn insert(&mut self, entry: Entry) -> Option<bool>;
+
+    /// Returns whether the slot had the replica.
+    fn remove(&mut self, block: u64, storage: StorageNumber) -> bool;
+}
 
 /// Up to three replicas of one version of a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,17 +51,17 @@ pub(super) struct Slot {
 }
 
 /// Returns the low bytes of a number; `None` if it needs more.
-fn narrow<const N: usize>(number: u64) -> Option<[u8; N]> {
+pub(super) fn narrow<const N: usize>(number: u64) -> Option<[u8; N]> {
     number.to_le_bytes().first_chunk().copied().filter(|_| number >> (8 * N) == 0)
 }
 
-fn widen<const N: usize>(low: [u8; N]) -> u64 {
+pub(super) fn widen<const N: usize>(low: [u8; N]) -> u64 {
     let mut bytes = [0; 8];
     bytes[..N].copy_from_slice(&low);
     u64::from_le_bytes(bytes)
 }
 
-fn number([low, middle, high]: Place) -> Option<StorageNumber> {
+pub(super) fn number([low, middle, high]: Place) -> Option<StorageNumber> {
     StorageNumber::new(u32::from_le_bytes([low, middle, high, 0]))
 }
 
@@ -51,30 +72,34 @@ impl Default for Slot {
 }
 
 impl Slot {
-    pub const IN_TABLE: Self =
-        Self { stamp: [0; 7], length: [0; 4], state: None, storages: [FREE; 3] };
+    pub fn storages(self) -> impl Iterator<Item = StorageNumber> {
+        self.storages.into_iter().map_while(number)
+    }
+}
 
-    pub fn is_in_table(&self) -> bool {
+impl Packed for Slot {
+    const IN_TABLE: Self = Self { stamp: [0; 7], length: [0; 4], state: None, storages: [FREE; 3] };
+
+    fn key(block: u64) -> u64 {
+        block
+    }
+
+    fn is_in_table(&self) -> bool {
         self.state.is_none()
     }
 
-    pub fn is_empty(&self) -> bool {
+    fn is_empty(&self) -> bool {
         self.storages[0] == FREE && !self.is_in_table()
     }
 
-    pub fn entries(self, block: u64) -> impl Iterator<Item = Entry> {
+    fn entries(self, block: u64) -> impl Iterator<Item = Entry> {
         let (generation_stamp, length) = (widen(self.stamp), widen(self.length));
         let state = self.state.unwrap_or_default();
         let replica = Replica { block, generation_stamp, length, state };
         self.storages().map(move |storage| (storage, replica))
     }
 
-    pub fn storages(self) -> impl Iterator<Item = StorageNumber> {
-        self.storages.into_iter().map_while(number)
-    }
-
-    /// Adds a replica. Returns whether its storage had none; `None`: it does not fit.
-    pub fn insert(&mut self, (storage, replica): Entry) -> Option<bool> {
+    fn insert(&mut self, (storage, replica): Entry) -> Option<bool> {
         let version =
             (narrow(replica.generation_stamp)?, narrow(replica.length)?, Some(replica.state));
         if !self.is_empty() && (self.stamp, self.length, self.state) != version {
@@ -89,8 +114,10 @@ impl Slot {
         Some(true)
     }
 
-    pub fn retain(&mut self, mut keep: impl FnMut(StorageNumber) -> bool) {
-        let mut kept = self.storages.into_iter().filter(|at| number(*at).is_some_and(&mut keep));
+    fn remove(&mut self, _block: u64, storage: StorageNumber) -> bool {
+        let before = self.storages;
+        let mut kept = before.into_iter().filter(|at| number(*at) != Some(storage));
         self.storages = std::array::from_fn(|_| kept.next().unwrap_or(FREE));
+        self.storages != before
     }
 }

@@ -1,5 +1,6 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use metafs_types::striping::row_id;
 use proptest::prelude::*;
 use rand::seq::SliceRandom;
 
@@ -30,10 +31,32 @@ fn million_blocks_with_three_replicas_take_under_22_bytes_each() {
         }
     }
     assert_eq!(size_of::<Slot>(), 21);
-    assert!(map.table.is_empty());
+    assert!(map.plain.table.is_empty());
     assert_eq!(map.count(storage(2)), BLOCKS);
     let bytes = map.bytes();
     assert!(bytes < 22 * BLOCKS, "{bytes} bytes");
+}
+
+#[test]
+fn groups_take_under_90_bytes_each_and_a_scan_finds_them_after_the_blocks() {
+    const GROUPS: u64 = 10_000;
+    let mut map = ReplicaMap::default();
+    map.insert(&block(FIRST, 1), storage(1));
+    // Index 0 was rebuilt, and its dead DataNode is still known.
+    for (number, index) in (1..).zip((0..9).chain([0])) {
+        for group in (FIRST..FIRST + GROUPS).map(GroupId::numbered) {
+            let length = u64::from(index % 3);
+            let replica = Replica { length, ..block(group.internal(index).get(), 1) };
+            map.insert(&replica, storage(number));
+        }
+    }
+    assert_eq!((map.blocks(), map.groups()), (GROUPS + 1, GROUPS));
+    assert!(map.bytes() < 90 * GROUPS, "{} bytes", map.bytes());
+    let (mut next, mut ids) = (Some(0), Vec::new());
+    while let Some(start) = next {
+        next = map.scan_places(start, |_, id| ids.push(id));
+    }
+    assert!(ids.is_sorted() && ids.len() as u64 == 10 * GROUPS + 1);
 }
 
 #[test]
@@ -83,7 +106,7 @@ fn replicas_with_one_version_are_in_the_slot_again_after_an_append() {
             map.insert(&block(FIRST, generation_stamp), storage(number));
         }
     }
-    assert!(map.table.is_empty());
+    assert!(map.plain.table.is_empty());
     assert_eq!(storages(&map, &block(FIRST, 1)), BTreeSet::new());
     assert_eq!(storages(&map, &block(FIRST, 2)), BTreeSet::from([1, 2, 3]));
 }
@@ -107,7 +130,7 @@ fn versions_that_do_not_fit_into_a_slot_stay_exact() {
         assert_eq!(map.scan(0, |at, found| scanned.push((at, found))), None);
         assert_eq!(scanned, [(storage(1), replica)]);
         map.remove(FIRST, storage(1));
-        assert!(map.bytes() == 0 && map.table.is_empty());
+        assert!(map.bytes() == 0 && map.plain.table.is_empty());
     }
 }
 
@@ -117,7 +140,7 @@ fn storage_numbers_of_24_bits_fit_into_a_slot() {
     for number in numbers {
         map.insert(&block(FIRST, 1), storage(number));
     }
-    assert!(map.table.is_empty());
+    assert!(map.plain.table.is_empty());
     assert_eq!(storages(&map, &block(FIRST, 1)), BTreeSet::from(numbers));
     let insert = |number| Slot::default().insert((storage(number), block(FIRST, 1)));
     assert_eq!([MAX_STORAGE_NUMBER, MAX_STORAGE_NUMBER + 1].map(insert), [Some(true), None]);
@@ -241,6 +264,34 @@ proptest! {
             let expected = model.keys().filter(|(_, storage)| *storage == number).count();
             prop_assert_eq!(map.count(storage(number)), expected as u64);
         }
-        prop_assert_eq!(map.blocks(), blocks.len() as u64);
+        let rows = BTreeSet::from_iter(blocks.into_iter().map(row_id));
+        prop_assert_eq!(map.blocks(), rows.len() as u64);
+    }
+
+    #[test]
+    fn a_group_keeps_any_mixture_of_versions_in_the_order_of_the_indices(
+        steps in prop::collection::vec((0..10u8, 1..4u32, 0..41u64, 0..13u64, 0..7usize), 0..150),
+    ) {
+        use ReplicaState::{BeingWritten, Damaged, Finalized, WaitingForRecovery};
+        let (mut map, mut model) = (ReplicaMap::default(), BTreeMap::new());
+        let group = GroupId::numbered(FIRST);
+        for (index, number, stamp, length, state) in steps {
+            let (id, at) = (group.internal(index).get(), storage(number));
+            if let Some(&state) = [Finalized, BeingWritten, WaitingForRecovery, Damaged].get(state) {
+                let replica = Replica { length: length / 4, state, ..block(id, stamp / 40) };
+                for left in map.add_shared(&[replica], at, &[], |_| true) {
+                    map.insert(&left, at);
+                }
+                model.insert((id, at), (at, replica));
+            } else {
+                map.remove(id, at);
+                model.remove(&(id, at));
+            }
+            let mut found = Vec::from_iter(map.group_replicas(group));
+            prop_assert!(found.is_sorted_by_key(|(_, own)| own.block));
+            found.sort_by_key(|(at, own)| (own.block, *at));
+            prop_assert!(found.iter().eq(model.values()));
+            prop_assert_eq!(map.count(at), model.keys().filter(|own| own.1 == at).count() as u64);
+        }
     }
 }
