@@ -51,6 +51,7 @@ mod storages;
 use std::net::IpAddr;
 
 use metafs_namespace::blocks::{Block, Target};
+use metafs_types::striping::Striping;
 
 pub use block_scan::BlockScan;
 pub use block_set::BlockSet;
@@ -176,6 +177,8 @@ pub struct RecoveryCommand {
     /// Set if the replicas stay as they are, and their beginning is copied to this block.
     pub copy: Option<Block>,
     pub participants: Vec<Location>,
+    /// Set for a group. Each participant then has an index of its own.
+    pub striping: Option<Striping>,
 }
 
 /// The replicas of a block on live DataNodes.
@@ -285,6 +288,8 @@ pub struct Location {
     pub kind: StorageKind,
     /// Set by [`Datanodes::locations`] if the block has only corrupt replicas.
     pub is_corrupt: bool,
+    /// Set for an internal block of a group.
+    pub index: Option<u8>,
 }
 
 impl Location {

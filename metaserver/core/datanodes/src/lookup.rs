@@ -9,6 +9,7 @@ use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
+use metafs_types::striping::InternalId;
 use parking_lot::RwLockReadGuard;
 use rand::Rng;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -151,12 +152,16 @@ impl State {
         now: Instant,
     ) -> Location {
         let datanode = self.info(datanode, now);
-        Location { datanode, storage: storage.to_owned(), kind, is_corrupt: false }
+        Location { datanode, storage: storage.to_owned(), kind, is_corrupt: false, index: None }
     }
 
     pub fn locate(&self, holder: &Holder, now: Instant) -> Option<Location> {
         let (datanode, storage) = self.storage(holder.storage)?;
-        Some(self.location(datanode, self.storage_id(holder.storage), storage.kind, now))
+        let found = self.location(datanode, self.storage_id(holder.storage), storage.kind, now);
+        Some(Location {
+            index: InternalId::of(holder.replica.block).map(InternalId::index),
+            ..found
+        })
     }
 
     /// `None`: the DataNode is not registered.

@@ -110,6 +110,7 @@ fn location(worker: SocketAddr, alias: usize) -> Location {
         storage: STORAGE.to_owned(),
         kind: StorageKind::Archive,
         is_corrupt: false,
+        index: None,
     }
 }
 

@@ -134,8 +134,14 @@ impl Recoveries {
             *tracked = found;
         }
         let (recovered, copy) = (source.unwrap_or(block), source.is_some().then_some(block));
-        let command =
-            |stamp| RecoveryCommand { block: recovered, stamp, truncates, copy, participants };
+        let command = |stamp| RecoveryCommand {
+            block: recovered,
+            stamp,
+            truncates,
+            copy,
+            participants,
+            striping: None,
+        };
         if is_copy
             && let Some(stamp) = stamp
             && let Some(leadership) = &mut state.leadership

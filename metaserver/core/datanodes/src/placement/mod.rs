@@ -2,7 +2,8 @@
 //!
 //! These are HDFS's rules (`BlockPlacementPolicyDefault`). The first replica goes to the writer's
 //! own DataNode, the second one to another rack, and the third one to the rack of the second.
-//! DataNodes that are equal under the rules are chosen at random.
+//! DataNodes that are equal under the rules are chosen at random. A group starts at the writer too,
+//! and each further internal block goes to a rack with the fewest.
 //!
 //! A DataNode gets at most one replica of a block, and needs a disk with room. Overloaded DataNodes
 //! are chosen only if the block would have too few replicas otherwise, and stale ones only if it
@@ -55,6 +56,8 @@ pub struct Request {
     /// DataNodes that the client prefers: a host name or an IP address, with or without a port.
     pub favored: Vec<String>,
     pub types: Types,
+    /// The replicas are the internal blocks of a group.
+    pub is_group: bool,
 }
 
 /// A DataNode for a new replica, and its storage.
@@ -188,7 +191,10 @@ impl<'a> Policy<'a> {
             unusable,
             favored,
             existing,
-            max_per_rack: max_per_rack(replicas, tally.racks()),
+            max_per_rack: match request.is_group {
+                true => replicas.div_ceil(tally.racks().max(1)),
+                false => max_per_rack(replicas, tally.racks()),
+            },
             max_transfers: twice_average.max(MIN_OVERLOAD),
         }
     }
@@ -225,6 +231,10 @@ impl<'a> Policy<'a> {
             let pairs = [[first, last]].into_iter().chain(fallbacks.iter().map(|own| [*own; 2]));
             let mut options = pairs.filter_map(|pair| search.best(pair, rng));
             let Some(best) = options.next() else { break };
+            // A group survives a busy DataNode, but perhaps not the loss of a crowded rack.
+            if self.request.is_group && matches!(demand, Demand::Idle) && search.crowds(&best) {
+                break;
+            }
             let best = match search.leaves_one_rack(&best) {
                 // The caller tries again with its fallbacks.
                 true if fallbacks != types.fallbacks() => break,

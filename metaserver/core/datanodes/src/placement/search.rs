@@ -29,7 +29,8 @@ pub(super) struct Preference {
     favor: usize,
     /// Only for the first replica.
     distance: Option<Distance>,
-    is_misfit: bool,
+    /// 0 for the right rack. For a group, by how many blocks its rack leads the emptiest one.
+    misfit: usize,
 }
 
 impl Preference {
@@ -38,7 +39,7 @@ impl Preference {
     }
 
     fn is_ideal(self) -> bool {
-        self.is_welcome() && !self.is_misfit
+        self.is_welcome() && self.misfit == 0
     }
 }
 
@@ -57,12 +58,20 @@ pub(super) struct Search<'a> {
     /// The racks of the existing replicas, and then of the chosen ones.
     racks: Vec<&'a str>,
     full_racks: Vec<&'a str>,
+    /// Only for a group: its blocks in the emptiest rack.
+    fewest: usize,
 }
 
 impl<'a> Search<'a> {
     pub fn new(policy: &'a Policy<'a>, demand: Demand) -> Self {
-        let mut search =
-            Self { policy, demand, chosen: Vec::new(), racks: Vec::new(), full_racks: Vec::new() };
+        let mut search = Self {
+            policy,
+            demand,
+            chosen: Vec::new(),
+            racks: Vec::new(),
+            full_racks: Vec::new(),
+            fewest: 0,
+        };
         policy.existing.iter().copied().for_each(|rack| search.add_rack(rack));
         search
     }
@@ -74,9 +83,25 @@ impl<'a> Search<'a> {
 
     fn add_rack(&mut self, rack: &'a str) {
         self.racks.push(rack);
-        if self.racks.iter().filter(|own| **own == rack).count() == self.policy.max_per_rack {
+        if self.count_in(rack) == self.policy.max_per_rack {
             self.full_racks.push(rack);
         }
+        let all = self.policy.tally.racks();
+        if self.policy.request.is_group && self.racks.len() >= all {
+            let mut used = self.racks.clone();
+            used.sort_unstable();
+            let counts = || used.chunk_by(|one, next| one == next).map(<[_]>::len);
+            self.fewest = counts().min().filter(|_| counts().count() >= all).unwrap_or(0);
+        }
+    }
+
+    fn count_in(&self, rack: &str) -> usize {
+        self.racks.iter().filter(|own| **own == rack).count()
+    }
+
+    /// Whether the rack of a choice has enough replicas already.
+    pub fn crowds(&self, choice: &Choice<'_>) -> bool {
+        self.preference(choice.datanode).is_rack_full
     }
 
     /// Whether all replicas would be in one rack, although they should not.
@@ -95,7 +120,9 @@ impl<'a> Search<'a> {
             return Some(best);
         }
         let rack = match self.racks[..] {
-            [first, second] if first != second => Some(Area::Rack(second)),
+            [first, second] if first != second && !self.policy.request.is_group => {
+                Some(Area::Rack(second))
+            }
             _ => None,
         };
         let writer = self.policy.writer.filter(|_| self.racks.is_empty());
@@ -203,7 +230,10 @@ impl<'a> Search<'a> {
             is_rack_full: self.full_racks.contains(&rack),
             favor: self.policy.favored.get(&datanode.index).copied().unwrap_or(usize::MAX),
             distance: distance.filter(|_| self.racks.is_empty()),
-            is_misfit: is_misfit(&self.racks, rack),
+            misfit: match self.policy.request.is_group {
+                true => self.count_in(rack).saturating_sub(self.fewest),
+                false => is_misfit(&self.racks, rack).into(),
+            },
         }
     }
 }

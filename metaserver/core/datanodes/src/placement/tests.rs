@@ -75,6 +75,27 @@ fn sorted(mut numbers: Vec<u8>) -> Vec<u8> {
 }
 
 #[test]
+fn a_group_is_spread_over_the_racks_as_evenly_as_their_datanodes_allow() {
+    let cases: [(&[usize], &[usize]); 5] = [
+        (&[12], &[9]),
+        (&[20, 3, 3], &[3, 3, 3]),
+        (&[9, 9, 1], &[1, 4, 4]),
+        (&[30, 5, 5, 5], &[2, 2, 2, 3]),
+        (&[3; 12], &[1; 9]),
+    ];
+    for (seed, (sizes, expected)) in (0..40).zip(cases.into_iter().cycle()) {
+        let racks = Vec::from_iter((0..).zip(sizes).flat_map(|(rack, size)| vec![rack; *size]));
+        let mut all = datanodes(&racks);
+        all.last_mut().unwrap().transfers = 1000;
+        let chosen = choose(&Request { is_group: true, ..writer(1, 9) }, &all, seed);
+        let used = sorted(chosen.iter().map(|own| racks[usize::from(*own)]).collect());
+        let mut counts = Vec::from_iter(used.chunk_by(|a, b| a == b).map(<[_]>::len));
+        counts.sort_unstable();
+        assert_eq!((chosen[0], &counts[..]), (1, expected));
+    }
+}
+
+#[test]
 fn writer_has_the_first_replica_and_others_are_random() {
     let datanodes = datanodes(&[0; 5]);
     let chosen: HashSet<Vec<u8>> =
@@ -358,6 +379,7 @@ fn a_search_finds_as_good_a_datanode_as_a_comparison_of_all() {
         let request = Request {
             block_size: 1,
             avoid_writer: rng.random_bool(0.2),
+            is_group: rng.random_bool(0.3),
             existing,
             excluded,
             favored,

@@ -229,7 +229,7 @@ impl Cluster {
     }
 
     fn recover(&mut self, command: RecoveryCommand, succeeds: bool) {
-        let RecoveryCommand { block, stamp, truncates, copy, participants } = command;
+        let RecoveryCommand { block, stamp, truncates, copy, participants, .. } = command;
         let found = |number: usize| {
             let datanode = &self.datanodes[number];
             let replica = *datanode.disk.get(&block.id).filter(|_| !datanode.is_down)?;

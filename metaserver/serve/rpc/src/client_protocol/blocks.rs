@@ -154,6 +154,7 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         excluded: excluded(call, &request.exclude_nodes, is_retry),
         favored: call.server.favored.resolve(datanodes, &request.favored_nodes).await,
         types: storage_policy::types_of_file(call.backend(), inode).await?,
+        is_group: false,
     };
     let pipeline = match choose_pipeline(call, &path, &placement) {
         Err(_) if is_retry => {
@@ -271,6 +272,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
         excluded: excluded(call, &excludes, false),
         favored: Vec::new(),
         types,
+        is_group: false,
     };
     let mut block = LocatedBlockProto {
         b: blk,

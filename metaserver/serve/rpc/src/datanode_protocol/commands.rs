@@ -67,7 +67,7 @@ pub(super) fn to_protos(
 }
 
 fn recovering_block(recovery: RecoveryCommand, pool: &str) -> RecoveringBlockProto {
-    let RecoveryCommand { block, stamp, truncates, copy, participants } = recovery;
+    let RecoveryCommand { block, stamp, truncates, copy, participants, .. } = recovery;
     RecoveringBlockProto {
         new_gen_stamp: stamp,
         block: located_block(pool, 0, block, participants),
