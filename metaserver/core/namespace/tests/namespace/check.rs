@@ -165,7 +165,7 @@ fn check_blocks(rows: &MemoryRows, inodes: &BTreeMap<u64, Inode>) {
     let mut expected = BTreeMap::new();
     for inode in inodes.values().filter(|inode| inode.block_count() > 0) {
         let file = inode.file().expect("a file");
-        let mut length = 0;
+        let (mut length, mut parity) = (0, 0);
         for index in 0..inode.block_count() {
             let key = keys::block(inode.id, index);
             let block: FileBlock = keys::decode(&key, &rows.rows[&key]).expect("decodes");
@@ -177,7 +177,13 @@ fn check_blocks(rows: &MemoryRows, inodes: &BTreeMap<u64, Inode>) {
                 false => block.block.length,
             };
             length += counted;
-            if last && inode.reserved > 0 {
+            parity += block.parity_bytes();
+            assert_eq!(block.striping, file.striping(), "{inode:?}");
+            if let Some(striping) = block.striping.filter(|_| last && inode.reserved > 0) {
+                assert!(block.is_being_written(), "{inode:?}");
+                let full = file.block_size * u64::from(striping.width());
+                assert_eq!(striping.space(counted) + inode.reserved, full, "{inode:?}");
+            } else if last && inode.reserved > 0 {
                 assert!(block.is_being_written(), "{inode:?}");
                 assert_eq!(counted + inode.reserved, file.block_size, "{inode:?}");
             }
@@ -185,7 +191,7 @@ fn check_blocks(rows: &MemoryRows, inodes: &BTreeMap<u64, Inode>) {
             expected.insert(keys::block_owner(block.block.id), owner);
             expected.insert(key.clone(), rows.rows[&key].clone());
         }
-        assert_eq!(file.length, length, "length of inode {}", inode.id);
+        assert_eq!((file.length, file.parity()), (length, parity), "length of inode {}", inode.id);
     }
     let is_block = |key: &[u8]| matches!(key[0], table::BLOCK | table::BLOCK_OWNER);
     let actual = rows.rows.iter().filter(|(key, _)| is_block(key));
@@ -210,13 +216,13 @@ fn recount(
         let content = rows.rows.get(&keys::content(id));
         let inline = if inode.block_count() > 0 { 0 } else { file.length };
         assert_eq!(content.map_or(0, |v| v.len() - 1) as u64, inline);
-        assert!(inode.reserved == 0 || inode.block_count() > 0, "{inode:?}");
+        assert!(inode.reserved + file.parity() == 0 || inode.block_count() > 0, "{inode:?}");
         assert_eq!(content.is_none(), inline == 0);
         return Usage {
             directories: 0,
             files: 1,
             length: file.length,
-            space: (file.length + inode.reserved) * u64::from(file.replication),
+            space: (file.length + inode.reserved) * u64::from(file.replication) + file.parity(),
         };
     }
     let directory = inode.directory().expect("a directory");

@@ -16,6 +16,7 @@ mod format_1;
 mod formats;
 mod fs;
 mod given_up;
+mod groups;
 mod hidden_names;
 mod inherited_blocks;
 mod inode_ids;

@@ -131,13 +131,13 @@ fn saved_bytes(fs: &Fs) -> u64 {
     rows.map(|(_, value)| value.len().saturating_sub(20) as u64).sum()
 }
 
-fn merge(fs: &mut Fs) {
+pub fn merge(fs: &mut Fs) {
     while fs.view().snapshot_counts().unwrap().merging > 0 {
         fs.apply(Op::MergeSnapshots { max_rows: 3 }).unwrap();
     }
 }
 
-fn allow(path: &str) -> Mutation {
+pub fn allow(path: &str) -> Mutation {
     Mutation::Snapshot(SnapshotOp::Allow { path: path.into() })
 }
 
@@ -145,7 +145,7 @@ pub fn create_snapshot(path: &str, name: &str) -> Mutation {
     Mutation::Snapshot(SnapshotOp::Create { path: path.into(), name: name.into(), schedule: None })
 }
 
-fn delete_snapshot(path: &str, name: &str) -> Mutation {
+pub fn delete_snapshot(path: &str, name: &str) -> Mutation {
     Mutation::Snapshot(SnapshotOp::Delete { path: path.into(), name: name.into() })
 }
 

@@ -112,7 +112,8 @@ impl Run {
 
     /// Lets a writer of an open file go on, or close it.
     fn write(&mut self, inode: u64, may_close: bool) -> Option<Reply> {
-        let last = self.fs.view().file_end(inode).unwrap()?.last;
+        let end = self.fs.view().file_end(inode).unwrap()?;
+        let (last, targets) = (end.last, end.layout.striping().map_or(1, |it| it.data.into()));
         let more = self.below(BLOCK_SIZE as usize) as u64;
         let written = last.as_ref().map(|last| match last.is_being_written() {
             true => Block {
@@ -122,7 +123,7 @@ impl Run {
             false => last.block,
         });
         let (path, holder) = (String::from("/open"), String::from("writer"));
-        let pipeline = vec![Target { datanode: "n".into(), storage: "s".into() }];
+        let pipeline = vec![Target { datanode: "n".into(), storage: "s".into() }; targets];
         let mutation = match self.below(if may_close { 8 } else { 4 }) {
             0 | 1 => Mutation::AddBlock { path, inode, holder, previous: written, pipeline },
             2 => Mutation::SyncBlock { path, inode, holder, length: written?.length },
@@ -143,11 +144,12 @@ impl Run {
         self.mutate(mutation)
     }
 
-    fn recover(&mut self, FileBlock { block, recovery, .. }: FileBlock) -> Option<Reply> {
+    fn recover(&mut self, FileBlock { block, recovery, striping, .. }: FileBlock) -> Option<Reply> {
         let grows = !recovery?.truncates;
         let started = self.apply(Op::Blocks(BlockOp::StartRecovery(block)))?;
         let Reply::GenerationStamp(generation_stamp) = started else { panic!() };
         let length = block.length + u64::from(grows && block.length % 2 == 1);
+        let length = if striping.is_some() { self.below(2) as u64 } else { length };
         self.apply(Op::Blocks(BlockOp::CommitRecovery(Block { generation_stamp, length, ..block })))
     }
 
@@ -163,13 +165,14 @@ impl Run {
             let content = self.bytes(6).into();
             return self.mutate(Mutation::PutFile { path, options, content });
         }
+        let is_striped = self.fs.view().format() >= Format::V6 && self.below(4) == 0;
         let created = self.mutate(Mutation::Create {
             path,
             options,
             holder: "writer".into(),
             host: None,
             key: None,
-            ec_policy: None,
+            ec_policy: is_striped.then_some(1),
         });
         let inode = created?.into_opened().unwrap().inode;
         (0..5).filter_map(|step| self.write(inode, step > 2)).last()
@@ -298,6 +301,9 @@ impl Run {
             32..35 => {
                 let length = self.fs.status(file.as_ref()?)?.length.min(number as u64);
                 Mutation::Truncate { path: file?, length: length.saturating_sub(1) }
+            }
+            35..37 if self.fs.status(file.as_ref()?)?.ec_policy.is_some() => {
+                crate::groups::append_as(&file?, "writer")
             }
             35..37 => {
                 Mutation::Append { path: file?, holder: "writer".into(), create: None, host: None }
@@ -432,6 +438,8 @@ impl Run {
                 contents.insert((node.status.inode, node.content.as_slice()));
                 for (id, length) in &node.blocks {
                     let space = blocks.entry(id).or_insert(0);
+                    let length =
+                        node.status.ec_policy.map_or(*length, |it| it.striping.space(*length));
                     *space = (length * u64::from(node.status.replication)).max(*space);
                 }
             }
