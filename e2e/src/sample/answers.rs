@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use metafs_admin_api::{EventsFrom, EventsRequest};
+use metafs_namespace::striping::GroupId;
 use metafs_rpc::proto::hdfs::{
     BlockProto, GetBlockLocationsRequestProto, GetBlockLocationsResponseProto,
     ListOpenFilesRequestProto, ListOpenFilesResponseProto,
@@ -128,6 +129,11 @@ pub async fn report_replicas(server: &Server, answers: &Answers) -> anyhow::Resu
         })
     });
     let replicas: Vec<_> = replicas.collect::<Option<_>>().context("a block lacks a field")?;
+    let (groups, replicas): (Vec<_>, Vec<_>) =
+        replicas.into_iter().partition(|block| GroupId::of(block.block_id).is_some());
+    if !groups.is_empty() {
+        super::groups::report(server, &groups).await?;
+    }
     if replicas.is_empty() {
         return Ok(());
     }

@@ -104,6 +104,7 @@ pub async fn fill(server: &Server, root: &str, format: u32) -> anyhow::Result<Va
     if format >= 6 {
         write_shared_contents(server, &format!("{root}/shared")).await?;
         fill_accounts(server, root).await?;
+        super::groups::write(server, &format!("{root}{BLOCKS}striped")).await?;
     }
     // The permissions of such a removal are checked in steps; see `metafs_namespace::subtree`.
     let mut user = webhdfs::Client::of(server.webhdfs_address(), "alice");

@@ -7,6 +7,7 @@
 pub mod answers;
 pub mod content;
 mod files;
+mod groups;
 pub mod stages;
 mod stored_tokens;
 mod writer;

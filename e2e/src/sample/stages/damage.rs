@@ -1,6 +1,6 @@
 //! A volume that knows of damage in its backup. Exports and backups do not contain that knowledge.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
@@ -13,12 +13,12 @@ fn volume(sample: &Sample) -> PathBuf {
     sample.dir.join("damaged/volume.tar.gz")
 }
 
-/// Loses the object of the newest block of [`Stage::Tiered`], which only the history needs.
+/// Loses the object of the newest replicated block of [`Stage::Tiered`]. Only the history needs it.
 pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Result<()> {
     media::open(cluster, sample, Stage::Tiered, Medium::Flushed).await?;
     let blocks = cluster.server(0).dir().join(media::OBJECTS).join(TABLE_PREFIX).join("blocks");
     let objects = entries(entries(entries(vec![blocks])?)?)?;
-    let newest = objects.iter().max_by_key(|path| path.file_name());
+    let newest = objects.iter().max_by_key(|path| replicated_id(path));
     std::fs::remove_file(newest.context("the store has no block")?)?;
     cluster.server(0).admin().verify_backup().await?;
     tiering::wait_for(cluster, "the checks", |own| own.lost_history_blocks == 1 && !own.verifying)
@@ -33,6 +33,11 @@ pub async fn recall_damage(cluster: &mut Cluster, sample: &Sample) -> anyhow::Re
     archive::unpack(&volume(sample), cluster.server(0).dir())?;
     media::start(cluster).await?;
     tiering::wait_for(cluster, "the known loss", |own| own.lost_history_blocks == 1).await
+}
+
+/// The id in the name of an object; `None` for a group, whose id is too large.
+fn replicated_id(object: &Path) -> Option<i64> {
+    object.file_name()?.to_str()?.split('-').next()?.parse().ok()
 }
 
 /// The entries of those paths that are directories.

@@ -6,6 +6,7 @@
 
 mod copies;
 mod damage;
+mod kms;
 mod media;
 mod moves;
 mod policies;
@@ -31,7 +32,7 @@ use crate::cluster::{Cluster, Options};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stage {
     /// All blocks have objects, and the COLD ones are evicted. A rolling upgrade is in progress.
-    /// From format 6 on, it has encryption zones and policies of Ranger.
+    /// From format 6 on, it has a striped file, encryption zones and policies of Ranger.
     Tiered,
     /// Restored from that backup after a jump of the clock, then drained and put into safe mode.
     Restored,

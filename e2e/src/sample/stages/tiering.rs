@@ -3,7 +3,7 @@
 use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use metafs_admin_api::SafeMode;
-use metafs_namespace::features::{BACKUP_MOVE, POLICIES, ZONES};
+use metafs_namespace::features::{BACKUP_MOVE, ERASURE_CODING, POLICIES, ZONES};
 use metafs_rpc::proto::hdfs::{RollingUpgradeActionProto, RollingUpgradeRequestProto};
 use metafs_types::BlockBackupStatus;
 use serde_json::{Value, json};
@@ -81,7 +81,8 @@ pub(super) async fn write_tiered(cluster: &mut Cluster, sample: &Sample) -> anyh
     let site = Site::new(&cluster.settings().nameservice, &cluster.hosts()).with(TEST_SETTINGS);
     let hadoop = Hadoop::configure(cluster.dir().context("no directory")?, site).await?;
     let mut datanodes = DataNodes::new(hadoop, cluster.hosts())?;
-    datanodes.start_all(1).await?;
+    let has_groups = sample.format.has(ERASURE_CODING);
+    datanodes.start_all(if has_groups { 3 } else { 1 }).await?;
 
     let mut client = cluster.client();
     transfer(cluster, "PUT", "/cold/file", "CREATE", &content(BLOCK_SIZE + 700)).await?;
@@ -89,6 +90,12 @@ pub(super) async fn write_tiered(cluster: &mut Cluster, sample: &Sample) -> anyh
         transfer(cluster, "PUT", path, "CREATE", &content(900)).await?;
     }
     wait_for(cluster, "the uploads", |blocks| blocks.uploaded_blocks >= 7).await?;
+    if has_groups {
+        crate::sample::groups::create_directory(cluster.server(0), "/striped").await?;
+        let bytes = content(2 * BLOCK_SIZE + 700);
+        transfer(cluster, "PUT", "/striped/file", "CREATE", &bytes).await?;
+        wait_for(cluster, "the groups", |blocks| blocks.uploaded_blocks >= 9).await?;
+    }
     // The history must have the marks of the files that are deleted next.
     cluster.wait_for_backup(TIMEOUT).await?;
     for (method, path, op) in [

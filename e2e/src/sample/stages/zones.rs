@@ -1,12 +1,17 @@
-//! Writes encryption zones as a raw copy does, so that no sample needs a KMS.
+//! Writes encryption zones as a raw copy does, and as clients do. No stored sample needs a KMS.
 
 use anyhow::Context as _;
 use metafs_namespace::inode::Kind;
 use metafs_namespace::zones::{AES_CTR, FileKey, SM4_CTR, ZoneKey, key_xattr};
-use metafs_rpc::proto::hdfs::{GetBlockLocationsRequestProto, GetBlockLocationsResponseProto};
+use metafs_rpc::proto::hdfs::{
+    CompleteRequestProto, CreateEncryptionZoneRequestProto, CreateRequestProto,
+    CreateResponseProto, GetBlockLocationsRequestProto, GetBlockLocationsResponseProto,
+};
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
+use crate::rpc::create_request;
+use crate::sample::content::HOLDER;
 use crate::server::Server;
 use crate::sessions;
 
@@ -16,7 +21,7 @@ fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat()
 }
 
-/// Writes a zone, and another one in it that only a snapshot keeps.
+/// Writes a zone with two others in it. Only a snapshot keeps the first of those.
 pub(super) async fn write(cluster: &Cluster) -> anyhow::Result<()> {
     let mut client = cluster.client();
     let mut call = async |method: &str, below: &str, op: &str| {
@@ -38,7 +43,22 @@ pub(super) async fn write(cluster: &Cluster) -> anyhow::Result<()> {
     }
     call("PUT", "", "ALLOWSNAPSHOT").await?;
     call("PUT", "", "CREATESNAPSHOT&snapshotname=first").await?;
-    call("DELETE", "/inner", "DELETE&recursive=true").await
+    call("DELETE", "/inner", "DELETE&recursive=true").await?;
+    call("PUT", "/created", "MKDIRS").await?;
+    super::kms::during(cluster.server(0), create(cluster.server(0), format!("{TOP}/created"))).await
+}
+
+/// Makes a directory a zone, and creates a file with a key from the KMS in it.
+async fn create(server: &Server, zone: String) -> anyhow::Result<()> {
+    let (mut client, src) =
+        (sessions::Client::new(&[server.rpc_address()]), format!("{zone}/file"));
+    let request = CreateEncryptionZoneRequestProto { src: zone, key_name: Some("three".into()) };
+    let () = client.call_active("createEncryptionZone", &request).await?;
+    let request = CreateRequestProto { src: src.clone(), ..create_request(HOLDER) };
+    let CreateResponseProto { fs } = client.call_active("create", &request).await?;
+    let file_id = fs.context("create returned no status")?.file_id;
+    let request = CompleteRequestProto { src, client_name: HOLDER.into(), last: None, file_id };
+    client.call_active("complete", &request).await
 }
 
 /// What a reader of a file below [`TOP`] gets to decrypt it.
