@@ -36,6 +36,8 @@ pub(crate) struct Datanode {
     pub failed_volumes: u32,
     /// The time of its last heartbeat, or of its registration.
     pub last_seen: Instant,
+    /// The value of `last_seen` before its last heartbeat.
+    pub seen_before: Instant,
     /// Like `last_seen`, but a lifeline counts too. That proves only that it runs: its reports may
     /// be held up.
     last_contact: Instant,
@@ -94,6 +96,7 @@ impl Datanode {
             transfers: 0,
             failed_volumes: 0,
             last_seen: now,
+            seen_before: now,
             last_contact: now,
             registered: now,
             at_address_since: now,

@@ -9,6 +9,7 @@
 //!   It also plans the jobs of the block backup.
 //! - [`complete`]: the decisions about the complete time of the backup.
 //! - `rules`: the decisions of the manager. Pure.
+//! - `open_group`: what a recovery can keep of a group whose writer is gone.
 //! - [`replicas`]: which storages have a replica of a block, in a few bytes for each block.
 //! - `fleet`: the DataNodes, with indexes and running totals.
 //! - `reservations`: the room for replicas that are on their way.
@@ -34,6 +35,7 @@ mod lock;
 mod lookup;
 pub mod losses;
 mod manager;
+mod open_group;
 mod orders;
 pub mod placement;
 mod registry;
@@ -47,6 +49,7 @@ mod state;
 mod storage_numbers;
 pub mod storage_types;
 mod storages;
+mod version;
 
 use std::net::IpAddr;
 
@@ -67,6 +70,7 @@ pub use registry::move_in::MoveCounts;
 pub use registry::move_out::AbsentBlocks;
 pub use registry::network::{External, Route};
 pub use state::{FullReportError, RegistrationError};
+pub use version::Version;
 
 /// How a DataNode identifies itself when it registers.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -18,10 +18,13 @@ use crate::datanode::Datanode;
 use crate::fleet::Tally;
 use crate::locality::Position;
 use crate::placement::{self, Choice, Policy};
+use crate::replicas::StorageNumber;
 use crate::rules::Holder;
 use crate::state::State;
 use crate::storage_types::{Fallback, Types};
-use crate::{DatanodeCounts, DatanodeInfo, Location, ReplicaState, StorageKind, StorageReport};
+use crate::{
+    DatanodeCounts, DatanodeInfo, Location, Replica, ReplicaState, StorageKind, StorageReport,
+};
 
 /// Time in which running DataNodes find a server that has started.
 const REGISTRATION_TIME: Duration = Duration::from_secs(10);
@@ -87,29 +90,36 @@ impl State {
 
     /// Returns all replicas of a block, also those on dead DataNodes.
     pub fn holders(&self, id: u64, now: Instant) -> Vec<Holder> {
-        let holder = |(number, replica)| {
-            let (datanode, storage) = self.storage(number)?;
-            Some(Holder {
-                datanode: datanode.index,
-                storage: number,
-                kind: storage.kind,
-                replica,
-                standing: datanode.standing(now),
-                is_deleting: datanode.orders.is_deleting(&replica),
-                is_moved: datanode.moved.contains(id),
-                lot: xxh3_64_with_seed(&id.to_be_bytes(), datanode.seed),
-            })
-        };
-        self.replicas_of(id).filter_map(holder).collect()
+        self.replicas_of(id).filter_map(|(at, own)| self.holder(at, own, now)).collect()
     }
 
-    /// Like [`Self::holders`], but takes the replicas in the block's pipeline for current ones.
+    /// `None`: the storage is gone.
+    pub fn holder(&self, number: StorageNumber, replica: Replica, now: Instant) -> Option<Holder> {
+        let id = replica.block;
+        let (datanode, storage) = self.storage(number)?;
+        Some(Holder {
+            datanode: datanode.index,
+            storage: number,
+            kind: storage.kind,
+            replica,
+            standing: datanode.standing(now),
+            is_deleting: datanode.orders.is_deleting(&replica),
+            is_moved: datanode.moved.contains(id),
+            lot: xxh3_64_with_seed(&id.to_be_bytes(), datanode.seed),
+        })
+    }
+
+    /// Like [`Self::row_holders`], but takes the replicas in the block's pipeline for current ones.
     /// DataNodes do not report that a writer has given them a new generation stamp.
     pub fn holders_of(&self, stored: &FileBlock, now: Instant) -> Vec<Holder> {
-        let mut holders = self.holders(stored.block.id, now);
+        let mut holders = self.row_holders(stored.block.id, now);
         for holder in &mut holders {
             let is_in_pipeline = || match stored.has_unknown_pipeline {
                 true => holder.replica.state == ReplicaState::BeingWritten,
+                false if stored.striping.is_some() => {
+                    let target = stored.pipeline.iter().flatten().nth(holder.index().into());
+                    target.is_some_and(|to| to.datanode == self.uuid(holder))
+                }
                 false => {
                     stored.pipeline.iter().flatten().any(|to| to.datanode == self.uuid(holder))
                 }

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::settings::{DatanodeSettings, HostList};
+use metafs_types::striping::InternalId;
 use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODE_REPLICAS, MAX_DATANODES};
 
 use crate::block_set::BlockSet;
@@ -102,6 +103,7 @@ pub(crate) struct State {
     pub leftovers: Leftovers,
     pub leases: ReportLeases,
     /// The blocks that this leader has added, until a DataNode reports a finalized replica.
+    /// Only its row says how many indices a group needs, so the manager confirms groups.
     pub unconfirmed: BlockSet,
     /// The first blocks that this server has added. It has missed no report of them.
     pub first_added: BlockSet,
@@ -276,7 +278,8 @@ impl State {
         now: Instant,
     ) -> Result<(), NotRegistered> {
         let index = self.contact(uuid, reports, transfers, failed_volumes, now)?;
-        self.datanodes.at_mut(index).ok_or(NotRegistered)?.last_seen = now;
+        let datanode = self.datanodes.at_mut(index).ok_or(NotRegistered)?;
+        (datanode.seen_before, datanode.last_seen) = (datanode.last_seen, now);
         self.reservations.heartbeat(index);
         Ok(())
     }
@@ -427,7 +430,9 @@ impl State {
             let is_known = self.replicas.replicas(id).any(|(other, _)| other == storage);
             if *event == ReplicaEvent::Received {
                 self.reservations.release(id, datanode.index);
-                self.unconfirmed.remove(id);
+                if InternalId::of(id).is_none() {
+                    self.unconfirmed.remove(id);
+                }
             } else if *event == ReplicaEvent::Receiving {
                 self.reservations.begin(id, datanode.index);
             }
@@ -543,7 +548,7 @@ impl State {
                     leadership.bulk_changed.insert(replica.block);
                 }
             }
-            if replica.state == ReplicaState::Finalized {
+            if replica.state == ReplicaState::Finalized && InternalId::of(replica.block).is_none() {
                 self.unconfirmed.remove(replica.block);
             }
         }

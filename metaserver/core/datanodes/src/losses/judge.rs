@@ -7,10 +7,12 @@ use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::settings::Service;
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Rows, RowsError, View};
+use metafs_types::striping::block_number;
 
 use super::{LostBlock, LostFile, Obstacle, Premises};
 use crate::Datanodes;
 use crate::job_board::JobBoard;
+use crate::rules::groups::Group;
 use crate::rules::{Condition, Holder, objects};
 use crate::state::State;
 
@@ -60,7 +62,9 @@ impl Judge {
             return Some(loss);
         }
         let is_in_store = objects::is_in_store(row, state.inherited_stamp, Some(board));
-        if objects::has_usable_replica(row, &holders) || (is_in_store && of_store.is_none()) {
+        let is_usable =
+            objects::has_usable_replica(row, &holders) && !state.is_open_group_lost(row, self.now);
+        if is_usable || (is_in_store && of_store.is_none()) {
             (loss.kept, loss.is_accepted) = (block.length, row.lost_from.is_some());
             return (row.is_short() && !row.is_being_written()).then_some(loss);
         }
@@ -88,14 +92,18 @@ impl Judge {
     ) -> Option<Obstacle> {
         let (block, now) = (row.block, self.now);
         let is_evicted = row.tier == StoragePolicy::Cold
+            && row.striping.is_none()
             && row.is_finished()
             && row.mark.is_some_and(|mark| mark.valid == block.length);
+        let has_all = match Group::of(row) {
+            Some(group) => group.indices(holders, |_, _| true) == group.wanted(),
+            None => holders.len() >= usize::from(self.replication),
+        };
         // The known replicas of an unfinished block may be those of an earlier pipeline.
-        let may_have_others = !is_evicted
-            && (holders.len() < usize::from(self.replication) || row.is_being_written());
+        let may_have_others = !is_evicted && (!has_all || row.is_being_written());
         let may_register = state.expects_datanodes(now)
             && block.generation_stamp > self.premises.inherited_stamp
-            && board.losses.last_earlier_block.is_none_or(|last| block.id <= last);
+            && board.losses.last_earlier_block.is_none_or(|last| block_number(block.id) <= last);
         let is_silent = state.live_datanodes(now).any(|own| own.is_stale(now));
         let is_in_maintenance = holders.iter().any(|own| {
             own.standing.service == Service::Maintenance
@@ -132,7 +140,13 @@ fn store_obstacle(board: &JobBoard, eras: &Eras, row: &FileBlock) -> Option<Obst
 
 impl State {
     /// Whether a DataNode of a block's pipeline is not dead. It may not have reported the block.
+    /// A group needs enough of them for a recovery.
     pub(crate) fn has_live_target(&self, row: &FileBlock, now: Instant) -> bool {
+        if row.striping.is_some() {
+            let mut targets = row.pipeline.iter().flatten();
+            return targets.any(|to| self.datanodes.contains_key(&to.datanode))
+                && !self.is_open_group_lost(row, now);
+        }
         let mut targets =
             row.pipeline.iter().flatten().filter(|to| self.may_have_unreported(&to.datanode, row));
         targets.any(|to| self.datanodes.get(&to.datanode).is_some_and(|own| own.is_live(now)))

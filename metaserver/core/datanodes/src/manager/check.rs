@@ -53,6 +53,13 @@ impl Manager {
                 }
             });
         }
+        if let Some(row) = group.and(stored).map(|own| &own.block)
+            && !row.is_being_written()
+            && state.unconfirmed.contains(id)
+            && state.has_replica(row.into())
+        {
+            state.unconfirmed.remove(id);
+        }
         let is_written_off = self.write_offs.blocks.remove(id);
         let (block, awaits_report) = (stored.map(|own| &own.block), self.first_reports.is_due(id));
         let is_accepted = block
@@ -106,7 +113,8 @@ impl Manager {
             (Origin::Own, None) => self.check_removed(state, round, id, &holders),
             (_, Some(stored)) if recovered.is_some() => {
                 if !self.recoveries.advance(state, round, &stored.block, &holders) {
-                    self.findings.missing.set(id, is_unreadable(stored));
+                    let is_lost = state.is_open_group_lost(&stored.block, round.now);
+                    self.findings.missing.set(id, is_lost || is_unreadable(stored));
                     self.findings.postponed.insert(id);
                 }
             }

@@ -13,6 +13,8 @@ use metafs_namespace::command::BlockOp;
 
 use super::deletions;
 use super::round::Round;
+use crate::open_group::Plan;
+use crate::rules::groups::Group;
 use crate::rules::truncation::{self, Step};
 use crate::rules::{self, Condition, Holder};
 use crate::state::State;
@@ -48,6 +50,7 @@ enum Phase {
 struct Tracked {
     phase: Phase,
     since: Instant,
+    began: Instant,
     attempts: u32,
 }
 
@@ -86,7 +89,12 @@ impl Recoveries {
         holders: &[Holder],
     ) -> bool {
         let (block, now) = (stored.block, round.now);
+        let began = self.blocks.get(&block.id).map_or(now, |own| own.began);
+        let (plan, of_group) = Group::of(stored)
+            .map(|group| state.plan_recovery((stored, &group), holders, began, now))
+            .unzip();
         let (source, participants) = match stored.copy_of() {
+            _ if plan.is_some() => (None, of_group.unwrap_or_default()),
             Some(source) => prepare_copy(state, round, stored, holders, source),
             None if self.may_fence && stored.copied_to().is_some() => {
                 (None, participants(state, round, stored, &truncation::to_fence(stored, holders)))
@@ -103,9 +111,15 @@ impl Recoveries {
             || self.blocks.contains_key(&block.id);
         // Only a person may accept the loss of bytes that are known to be flushed.
         let lacks_flushed = stored.stored_length() < stored.extent();
-        let is_deserted = holders.is_empty() && !lacks_flushed && is_deserted(state, round, stored);
+        let is_deserted = match &plan {
+            Some(plan) => *plan == Plan::Deserted && state.live_datanodes(now).next().is_some(),
+            None => holders.is_empty() && !lacks_flushed && is_deserted(state, round, stored),
+        };
         let mut pipeline = stored.pipeline.iter().flatten();
-        let is_void = is_deserted && pipeline.all(|to| state.replaced.contains(&to.datanode));
+        let is_void = match &plan {
+            Some(plan) => *plan == Plan::Void && stored.is_being_written(),
+            None => is_deserted && pipeline.all(|to| state.replaced.contains(&to.datanode)),
+        };
         // A DataNode that is only late may have data: HBase flushes without recording a length. So
         // this needs a request, waits until the DataNode counts as dead, and deletes no replica.
         let is_overdue = is_deserted && !is_void && !state.expects_datanodes(now);
@@ -120,12 +134,16 @@ impl Recoveries {
             tracing::warn!(%block, "giving up an empty block whose DataNodes have not registered");
             self.proposals.push(BlockOp::GiveUp(block));
         }
+        let found =
+            Tracked { phase: Phase::Found(round.progress.applied), since: now, began, attempts: 0 };
         if !round.may_command || (participants.is_empty() && !is_void) || !has_room {
             self.forget(state, block.id);
+            // The next heartbeats may show that the absent DataNodes cannot have a stripe either.
+            if plan.is_some() && round.may_command && has_room && now < began + TIMEOUT {
+                self.blocks.insert(block.id, found);
+            }
             return false;
         }
-        let found =
-            Tracked { phase: Phase::Found(round.progress.applied), since: now, attempts: 0 };
         let stamp = stored.recovery.and_then(|recovery| recovery.stamp);
         let truncates = stored.recovery.is_some_and(|recovery| recovery.truncates);
         let tracked = self.blocks.entry(block.id).or_insert(found);
@@ -140,7 +158,7 @@ impl Recoveries {
             truncates,
             copy,
             participants,
-            striping: None,
+            striping: stored.striping,
         };
         if is_copy
             && let Some(stamp) = stamp
@@ -162,9 +180,9 @@ impl Recoveries {
             (Phase::Proposed(before), Some(stamp)) if before != Some(stamp) => {
                 tracing::info!(%block, stamp, truncates, "recovering a block");
                 let attempts = tracked.attempts.saturating_add(1);
-                *tracked = Tracked { phase: Phase::Ordered(stamp), since: now, attempts };
+                *tracked = Tracked { phase: Phase::Ordered(stamp), since: now, began, attempts };
                 if is_void {
-                    let empty = Block { generation_stamp: stamp, ..block };
+                    let empty = Block { generation_stamp: stamp, length: 0, ..block };
                     self.proposals.push(BlockOp::CommitRecovery(empty));
                 } else if let Some(leadership) = &mut state.leadership {
                     leadership.recoveries.insert(block.id, command(stamp));
@@ -180,6 +198,10 @@ impl Recoveries {
             _ => Duration::ZERO,
         };
         if now >= tracked.since + timeout {
+            // Empty blocks let the recovery of a group fail on DataNodes without HDFS-17358.
+            if plan.is_some() && !is_void && tracked.attempts > 1 {
+                state.request_lengths(holders, began);
+            }
             (tracked.phase, tracked.since) = (Phase::Proposed(stamp), now);
             let unfenced = source.filter(|own| self.needs_fence(state, own, stamp, now));
             self.proposals

@@ -4,15 +4,17 @@ use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::storage_type::StorageType;
+use metafs_types::striping::{InternalId, MAX_WIDTH, row_id};
 use metafs_types::{Orphan, Orphans, RestoredBlocks};
 use rand::seq::SliceRandom;
 
 use super::Datanodes;
+use crate::rules::groups::Group;
 use crate::rules::{self, Condition, Holder};
 use crate::state::block;
 use crate::{
     BlockHealth, BlockLoad, BlockRisks, BlocksStatus, Location, Registration, Replica,
-    ReplicaState, StorageKind, placement,
+    ReplicaState, StorageKind, Version, open_group, placement,
 };
 
 /// Limit of steps of a scan for a sample. They cover about four million blocks.
@@ -39,7 +41,7 @@ impl Datanodes {
         now: Instant,
     ) -> bool {
         let state = self.state.read();
-        let holders = state.holders(block.block.id, now);
+        let holders = state.row_holders(block.block.id, now);
         let replication = block.replication(replication);
         let enough =
             rules::enough_to_leave(&block.block, replication, default_replication, &holders);
@@ -58,15 +60,24 @@ impl Datanodes {
     /// report brings it.
     pub fn awaits_report_of(&self, stored: &FileBlock, now: Instant) -> bool {
         let state = self.state.read();
-        let mut targets = stored.pipeline.iter().flatten();
+        let mut targets = stored.pipeline.iter().flatten().filter(|to| !to.is_hole());
         !state.unconfirmed.contains(stored.block.id)
             && state.awaits_reports(now)
             && targets.any(|to| state.datanodes.get(&to.datanode).is_none_or(|d| !d.is_known))
     }
 
-    /// Counts the replicas of a block whose length is final.
-    pub fn health(&self, block: &Block, replication: u16, now: Instant) -> BlockHealth {
-        let state = self.state.read();
+    /// Counts the replicas of a block whose length is final, or the distinct indices of a group.
+    pub fn health(
+        &self,
+        version: impl Into<Version>,
+        replication: u16,
+        now: Instant,
+    ) -> BlockHealth {
+        let version: Version = version.into();
+        let (state, block) = (self.state.read(), &version.block);
+        if let Some(group) = version.group() {
+            return group.health(&state.row_holders(block.id, now), state.spread(now));
+        }
         rules::health(block, replication, &state.holders(block.id, now), state.has_racks(now))
     }
 
@@ -79,27 +90,35 @@ impl Datanodes {
         now: Instant,
     ) -> Vec<(Location, bool)> {
         let (state, block) = (self.state.read(), &stored.block);
-        let holders = state.holders(block.id, now);
-        let excess = rules::excess(block, replication, stored.tier, &holders);
+        let mut holders = state.row_holders(block.id, now);
+        holders.retain(|own| stored.striping.is_none() || rules::part(stored, own).length > 0);
+        let excess = match Group::of(stored) {
+            Some(group) => group.excess(stored.tier, &holders),
+            None => rules::excess(block, replication, stored.tier, &holders),
+        };
         let describe = |holder: &Holder| {
-            let is_corrupt = holder.condition(block) == Condition::Corrupt;
+            let is_corrupt = holder.condition(&rules::part(stored, holder)) == Condition::Corrupt;
             Some((Location { is_corrupt, ..state.locate(holder, now)? }, excess.contains(&holder)))
         };
-        holders.iter().filter(|holder| holder.rank(block).is_some()).filter_map(describe).collect()
+        let useful = holders.iter().filter(|own| own.rank(&rules::part(stored, own)).is_some());
+        useful.filter_map(describe).collect()
     }
 
     /// Whether a live DataNode has a good replica of a block, so that an append can continue it.
-    pub fn has_live_replica(&self, block: &Block, now: Instant) -> bool {
-        let holders = self.state.read().holders(block.id, now);
-        holders.iter().any(|h| h.standing.is_live && h.condition(block) == Condition::Good)
+    pub fn has_live_replica(&self, version: impl Into<Version>, now: Instant) -> bool {
+        let is_good = |own: &Holder, part: &Block| {
+            own.standing.is_live && own.condition(part) == Condition::Good
+        };
+        self.state.read().has_enough(version.into(), is_good, now)
     }
 
     /// Whether a block may be on a DataNode that has not found this server yet: none has reported
     /// this version of it, and an absent one would not count as dead yet.
-    pub fn awaits_holder_of(&self, block: &Block, now: Instant) -> bool {
-        let state = self.state.read();
+    pub fn awaits_holder_of(&self, version: impl Into<Version>, now: Instant) -> bool {
+        let version: Version = version.into();
+        let (state, block) = (self.state.read(), version.block);
         let is_older = |holder: &Holder| holder.replica.generation_stamp < block.generation_stamp;
-        state.expects_datanodes(now) && state.holders(block.id, now).iter().all(is_older)
+        state.expects_datanodes(now) && !state.has_enough(version, |own, _| !is_older(own), now)
     }
 
     /// Whether this leader counts one of the last two blocks of an open file as missing. Their
@@ -120,13 +139,18 @@ impl Datanodes {
     }
 
     /// Whether all readable replicas of a block are newer than its final version.
-    pub fn has_only_newer(&self, block: &Block, now: Instant) -> bool {
-        rules::needs_trimming(block, &self.state.read().holders(block.id, now))
+    pub fn has_only_newer(&self, version: impl Into<Version>, now: Instant) -> bool {
+        let Version { block, .. } = version.into();
+        rules::needs_trimming(&block, &self.state.read().holders(block.id, now))
     }
 
     /// Whether a block may have a replica on a DataNode that is expected back.
-    pub fn may_return(&self, block: &Block, replication: u16, now: Instant) -> bool {
-        let state = self.state.read();
+    pub fn may_return(&self, version: impl Into<Version>, replication: u16, now: Instant) -> bool {
+        let version: Version = version.into();
+        if let Some(group) = version.group() {
+            return self.group_may_return(&group, now);
+        }
+        let (state, block) = (self.state.read(), &version.block);
         let holders = state.holders(block.id, now);
         (holders.len() < replication.into() && state.expects_datanodes(now))
             || holders.iter().any(|holder| rules::is_in_maintenance(block, holder))
@@ -234,11 +258,12 @@ impl Datanodes {
     pub fn orphans(&self) -> Option<Orphans> {
         let count = self.blocks_status()?.orphaned;
         let ids = self.state.read().leadership.as_ref()?.orphans.clone();
-        let orphan = |id| {
+        let orphan = |id: u64| {
             let state = self.state.read();
-            let holders = state.replicas_of(id).filter_map(|(at, _)| state.storage(at));
+            let holders = state.row_replicas(id).filter_map(|(at, _)| state.storage(at));
             let names = holders.map(|(datanode, _)| datanode.registration.names());
-            Orphan { name: format!("blk_{id}"), datanodes: names.map(|[name, ..]| name).collect() }
+            let name = format!("blk_{}", id.cast_signed());
+            Orphan { name, datanodes: names.map(|[name, ..]| name).collect() }
         };
         Some(Orphans { count, blocks: ids.into_iter().map(orphan).collect() })
     }
@@ -272,7 +297,11 @@ impl Datanodes {
 
     /// Whether a recovery that found only `length` bytes of a block missed a better replica.
     pub fn has_more_data(&self, stored: &FileBlock, length: u64, now: Instant) -> bool {
-        rules::has_more_data(&stored.block, length, &self.state.read().holders_of(stored, now))
+        let holders = self.state.read().holders_of(stored, now);
+        match Group::of(stored) {
+            Some(group) => open_group::has_more_data(&group, length, &holders),
+            None => rules::has_more_data(&stored.block, length, &holders),
+        }
     }
 
     /// Orders all DataNodes to limit the Balancer to so many bytes a second.
@@ -284,6 +313,8 @@ impl Datanodes {
 
     /// Returns up to `limit` finalized replicas of a DataNode with at least `min_length` bytes,
     /// from a random block on. It scans many blocks, so call it on a thread that may block.
+    ///
+    /// Of a group it returns one internal block. The caller must check the length of the group.
     pub fn sample(
         &self,
         uuid: &str,
@@ -308,10 +339,11 @@ impl Datanodes {
                 && steps.next().is_some()
             {
                 let visit = |storage, replica: Replica| {
+                    let parts = InternalId::of(replica.block).map_or(1, |_| u64::from(MAX_WIDTH));
                     if storages.contains(&storage)
                         && ids.contains(&replica.block)
                         && replica.state == ReplicaState::Finalized
-                        && replica.length >= min_length
+                        && replica.length.saturating_mul(parts) >= min_length
                     {
                         sample.push(block(&replica));
                     }
@@ -319,6 +351,7 @@ impl Datanodes {
                 next = self.state.read_slice(|state| state.replicas.scan(start, visit));
             }
         }
+        sample.dedup_by_key(|own: &mut Block| row_id(own.id));
         sample.shuffle(&mut rand::rng());
         sample.truncate(limit);
         sample

@@ -5,11 +5,16 @@ use std::time::Instant;
 
 use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::Service;
+use metafs_types::striping::{InternalId, MAX_WIDTH, Striping};
 use rand::seq::SliceRandom as _;
 use smallvec::SmallVec;
 
 use super::Datanodes;
-use crate::{DatanodeInfo, Distance, ReplicaState, StorageKind};
+use crate::datanode::Datanode;
+use crate::replicas::StorageNumber;
+use crate::state::State;
+use crate::storages::Storage;
+use crate::{DatanodeInfo, Distance, Replica, ReplicaState, StorageKind, Version};
 
 /// Where a good replica is.
 pub struct EncodedLocation<'a> {
@@ -17,7 +22,9 @@ pub struct EncodedLocation<'a> {
     pub datanode: &'a [u8],
     pub storage: &'a str,
     pub kind: StorageKind,
-    distance: Distance,
+    /// The index of an internal block. It is 0 for any other replica.
+    pub index: u8,
+    distance: Option<Distance>,
 }
 
 /// It lasts for one call.
@@ -42,20 +49,13 @@ impl ReplicaFinder<'_> {
         let mut locations = SmallVec::<[EncodedLocation<'_>; 4]>::new();
         for (number, replica) in state.replicas_of(block.id) {
             let Some((datanode, storage)) = state.storage(number) else { continue };
-            if replica.state != ReplicaState::Finalized
-                || crate::state::block(&replica) != *block
-                || datanode.service != Service::InService
-                || datanode.is_stale(self.now)
-                || datanode.orders.is_deleting(&replica)
-            {
+            if !self.is_healthy(datanode, &replica, block) {
                 return false;
             }
-            let encode = || (self.encode)(state.info(datanode, self.now));
+            let distance = Some(client.distance(datanode.position()));
             locations.push(EncodedLocation {
-                datanode: datanode.encoded.get_or_init(encode).as_slice(),
-                storage: state.storage_id(number),
-                kind: storage.kind,
-                distance: client.distance(datanode.position()),
+                distance,
+                ..self.locate(&state, number, datanode, storage)
             });
         }
         if locations.is_empty() {
@@ -65,5 +65,66 @@ impl ReplicaFinder<'_> {
         locations.sort_by_key(|location| location.distance);
         found(&locations);
         true
+    }
+
+    /// Like [`Self::healthy`]. It also returns false if an index has several replicas, so that there
+    /// is no order to choose.
+    pub fn healthy_group(
+        &self,
+        block: &Block,
+        striping: Striping,
+        found: impl FnOnce(&[EncodedLocation<'_>]),
+    ) -> bool {
+        let version = Version { block: *block, striping: Some(striping) };
+        let Some(group) = version.group() else { return false };
+        let state = self.datanodes.state.read();
+        let mut locations = SmallVec::<[EncodedLocation<'_>; MAX_WIDTH as usize]>::new();
+        for (number, replica) in state.group_replicas(group.id) {
+            let index = InternalId::of(replica.block).map_or(0, InternalId::index);
+            let part = group.internal(index);
+            let Some((datanode, storage)) = state.storage(number) else { continue };
+            if part.length == 0 || !datanode.is_live(self.now) {
+                continue;
+            }
+            if !self.is_healthy(datanode, &replica, &part)
+                || locations.last().is_some_and(|last| last.index == index)
+            {
+                return false;
+            }
+            locations
+                .push(EncodedLocation { index, ..self.locate(&state, number, datanode, storage) });
+        }
+        let is_readable = locations.len() >= group.needed().max(1);
+        if is_readable {
+            found(&locations);
+        }
+        is_readable
+    }
+
+    #[inline]
+    fn is_healthy(&self, datanode: &Datanode, replica: &Replica, block: &Block) -> bool {
+        replica.state == ReplicaState::Finalized
+            && crate::state::block(replica) == *block
+            && datanode.service == Service::InService
+            && !datanode.is_stale(self.now)
+            && !datanode.orders.is_deleting(replica)
+    }
+
+    #[inline]
+    fn locate<'s>(
+        &self,
+        state: &'s State,
+        number: StorageNumber,
+        datanode: &'s Datanode,
+        storage: &Storage,
+    ) -> EncodedLocation<'s> {
+        let encode = || (self.encode)(state.info(datanode, self.now));
+        EncodedLocation {
+            datanode: datanode.encoded.get_or_init(encode).as_slice(),
+            storage: state.storage_id(number),
+            kind: storage.kind,
+            index: 0,
+            distance: None,
+        }
     }
 }

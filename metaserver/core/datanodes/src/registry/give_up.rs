@@ -7,12 +7,15 @@ use metafs_namespace::features::GIVE_UP_BLOCK;
 use metafs_namespace::{ErrorKind, Failure, FsError, Rows, View, path};
 
 use super::Datanodes;
+use crate::Version;
 
 impl Datanodes {
     /// Whether a live DataNode has a newer or longer replica, which a recovery would prefer.
-    pub fn has_later_replica(&self, block: &Block, now: Instant) -> bool {
-        let holders = self.state.read().holders(block.id, now);
+    pub fn has_later_replica(&self, version: impl Into<Version>, now: Instant) -> bool {
+        let version: Version = version.into();
+        let holders = self.state.read().row_holders(version.block.id, now);
         holders.iter().filter(|own| own.standing.is_live).any(|own| {
+            let block = version.group().map_or(version.block, |group| group.part(own));
             (own.replica.generation_stamp, own.replica.length)
                 > (block.generation_stamp, block.length)
         })
@@ -47,7 +50,7 @@ impl Datanodes {
                 "the cluster is read-only, or the leader has not checked all blocks yet"
             }
             Some((offset, last)) if self.is_recent_block_missing(last.block.id) => {
-                if !self.may_return(&last.block, u16::MAX, now) {
+                if !self.may_return(&last, u16::MAX, now) {
                     return Ok((offset, last.block));
                 }
                 "a DataNode may still bring it. One is in maintenance, or this server has run for \

@@ -3,6 +3,7 @@
 mod blocks;
 pub(crate) mod finder;
 mod give_up;
+mod groups;
 mod guard;
 mod hosts;
 pub(crate) mod move_in;
@@ -15,9 +16,10 @@ mod writes;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use metafs_namespace::blocks::{Block, Target};
+use metafs_namespace::blocks::Target;
 use metafs_namespace::settings::DatanodeSettings;
 use metafs_namespace::storage_type::StorageType;
+use metafs_types::striping::block_number;
 use parking_lot::Mutex;
 use rand::seq::SliceRandom;
 use tokio::sync::Notify;
@@ -29,10 +31,10 @@ use crate::lookup::REPORT_TIME;
 use crate::report::ReportError;
 use crate::rules::{self, Condition};
 use crate::slow::SlowReports;
-use crate::state::{FullReport, FullReportError, RegistrationError, State, block};
+use crate::state::{FullReport, FullReportError, RegistrationError, State};
 use crate::{
     AdminState, Capacity, Commands, DatanodeCounts, DatanodeInfo, Heartbeat, HeartbeatReply,
-    Location, NotRegistered, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind,
+    Location, NotRegistered, Registration, Replica, ReplicaEvent, StorageKind, Version,
 };
 
 /// Number of replicas that are processed before the lock is released for other calls.
@@ -242,7 +244,7 @@ impl Datanodes {
     fn add_batch(&self, report: FullReport, batch: &[Replica]) -> Result<(), FullReportError> {
         // These raise the highest numbers of the DataNode, which needs the exclusive lock.
         let highest = rules::highest(batch);
-        let by_id = batch.iter().rfind(|replica| replica.block == highest.block);
+        let by_id = batch.iter().rfind(|replica| block_number(replica.block) == highest.block);
         let by_stamp = batch.iter().rfind(|replica| replica.generation_stamp == highest.stamp);
         let newest = Vec::from_iter(by_id.into_iter().chain(by_stamp).copied());
         self.state.write_slice(|state| state.add_reported(report, &newest))?;
@@ -298,8 +300,12 @@ impl Datanodes {
     ///
     /// Those on stale and leaving DataNodes come last, and those on dead ones are left out.
     /// Otherwise the order is random, to spread the readers.
-    pub fn locations(&self, block: &Block, now: Instant) -> Vec<Location> {
-        let state = self.state.read();
+    pub fn locations(&self, version: impl Into<Version>, now: Instant) -> Vec<Location> {
+        let version: Version = version.into();
+        if let Some(group) = version.group() {
+            return self.group_locations(&group, now);
+        }
+        let (state, block) = (self.state.read(), &version.block);
         let mut holders = state.holders(block.id, now);
         let best = holders.iter().filter_map(|holder| holder.rank(block)).min();
         holders.retain(|holder| best.is_some() && holder.rank(block) == best);
@@ -333,22 +339,19 @@ impl Datanodes {
     }
 
     /// Whether any DataNode has a finalized replica with this generation stamp and length.
-    pub fn has_replica(&self, wanted: &Block) -> bool {
-        let state = self.state.read();
-        state.replicas_of(wanted.id).any(|(number, replica)| {
-            replica.state == ReplicaState::Finalized
-                && block(&replica) == *wanted
-                && state.storage(number).is_some()
-        })
+    /// A group needs as many distinct indices as it has data blocks with bytes.
+    pub fn has_replica(&self, wanted: impl Into<Version>) -> bool {
+        self.state.read().has_replica(wanted.into())
     }
 
     /// Waits until [`Self::has_replica`] is true. Returns false after `timeout`.
-    pub async fn wait_for_replica(&self, block: &Block, timeout: Duration) -> bool {
+    pub async fn wait_for_replica(&self, version: impl Into<Version>, timeout: Duration) -> bool {
+        let version: Version = version.into();
         let wait = async {
             loop {
                 // A replica that is reported after this line ends the wait.
-                let arrived = self.arrival(block.id).notified();
-                if self.has_replica(block) {
+                let arrived = self.arrival(version.block.id).notified();
+                if self.has_replica(version) {
                     return;
                 }
                 arrived.await;
@@ -358,7 +361,7 @@ impl Datanodes {
     }
 
     fn arrival(&self, block: u64) -> &Notify {
-        let index = usize::try_from(block).unwrap_or_default() % self.arrivals.len();
+        let index = usize::try_from(block_number(block)).unwrap_or_default() % self.arrivals.len();
         &self.arrivals[index]
     }
 

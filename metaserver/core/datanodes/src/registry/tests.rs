@@ -2,13 +2,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::{HostList, HostSettings, Service};
 use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODES};
 use proptest::prelude::*;
 use rand::{Rng, SeedableRng};
 
 use super::*;
-use crate::{ReplicaFinder, StorageReport, placement};
+use crate::state::block;
+use crate::{ReplicaFinder, ReplicaState, StorageReport, placement};
 
 const DEAD_AFTER: Duration = Duration::from_secs(630);
 const TIMEOUT: Duration = Duration::from_millis(300);

@@ -3,10 +3,13 @@
 use std::time::Instant;
 
 use metafs_namespace::blocks::Target;
+use metafs_types::striping::GroupId;
 
 use super::Datanodes;
 use crate::datanode::Datanode;
 use crate::reservations::Purpose;
+use crate::row::replica_ids;
+use crate::state::State;
 use crate::{Location, Registration, placement};
 
 /// So many added blocks are remembered. They matter only until the first reports have arrived.
@@ -31,7 +34,7 @@ impl Datanodes {
 
     /// Reserves room for a block that the namespace has. A repeated call reserves no more.
     pub fn reserve(&self, id: u64, targets: &[Target], bytes: u64) {
-        self.state.write().reserve(id, targets, bytes, Purpose::Write);
+        reserve_pipeline(&mut self.state.write(), id, targets, bytes);
     }
 
     /// Like [`Self::reserve`], and records the block for [`Self::is_unconfirmed`].
@@ -40,18 +43,31 @@ impl Datanodes {
         state.unconfirmed.insert(id);
         // A repeated call may get the block of a former leader, on DataNodes that are unknown here.
         if state.first_added.len() < MAX_FIRST_ADDED
-            && targets.iter().all(|to| state.datanodes.contains_key(&to.datanode))
+            && targets.iter().all(|to| to.is_hole() || state.datanodes.contains_key(&to.datanode))
         {
             state.first_added.insert(id);
         }
-        state.reserve(id, targets, bytes, Purpose::Write);
+        reserve_pipeline(&mut state, id, targets, bytes);
     }
 
     /// Releases the room of a block on the DataNodes that its writer has given up. `kept` has the
     /// UUIDs of the others.
     pub fn release(&self, id: u64, kept: &[String]) {
-        self.state.write().release(id, |datanode, purpose| {
-            purpose == Purpose::Write && !kept.contains(&datanode.registration.uuid)
-        });
+        let mut state = self.state.write();
+        for replica in replica_ids(id) {
+            state.release(replica, |datanode, purpose| {
+                purpose == Purpose::Write && !kept.contains(&datanode.registration.uuid)
+            });
+        }
+    }
+}
+
+/// Each target of a group reports the internal block of its position.
+fn reserve_pipeline(state: &mut State, id: u64, targets: &[Target], bytes: u64) {
+    if GroupId::of(id).is_none() {
+        return state.reserve(id, targets, bytes, Purpose::Write);
+    }
+    for (internal, target) in replica_ids(id).zip(targets) {
+        state.reserve(internal, std::slice::from_ref(target), bytes, Purpose::Write);
     }
 }

@@ -3,6 +3,8 @@
 //! A usual replica is known already, or changes nothing but its slot. [`State::add_reported`] has
 //! the rules for all replicas, and gets the others.
 
+use metafs_types::striping::block_number;
+
 use super::{FullReport, FullReportError, State};
 use crate::{Replica, rules};
 
@@ -31,7 +33,7 @@ impl State {
                 && !self.unconfirmed.contains(id)
                 && !self.reservations.contains(id, datanode.index)
                 && leadership.is_none_or(|own| {
-                    own.defers_through.is_some_and(|last| id <= last)
+                    own.defers_through.is_some_and(|last| block_number(id) <= last)
                         && !rules::is_jumped_over(&own.jumps, id, replica.generation_stamp)
                 })
         };

@@ -1,0 +1,71 @@
+//! What clients learn about groups of erasure-coded blocks.
+
+use std::time::Instant;
+
+use metafs_namespace::blocks::Target;
+use metafs_namespace::settings::Service;
+use metafs_types::striping::{GroupId, MAX_WIDTH};
+use rand::seq::SliceRandom as _;
+
+use super::Datanodes;
+use crate::Location;
+use crate::rules::groups::Group;
+use crate::rules::{Condition, Holder};
+
+impl Datanodes {
+    /// Like [`Self::pipeline`]. If `id` is that of a group, each location has its index.
+    pub fn pipeline_of(&self, id: u64, targets: &[Target], now: Instant) -> Vec<Location> {
+        if GroupId::of(id).is_none() {
+            return self.pipeline(targets, now);
+        }
+        let state = self.state.read();
+        let locate = |(index, target): (u8, &Target)| {
+            Some(Location { index: Some(index), ..state.locate_target(target, now)? })
+        };
+        (0..MAX_WIDTH).zip(targets).filter(|(_, own)| !own.is_hole()).filter_map(locate).collect()
+    }
+
+    /// Counts the groups of which a DataNode has reported a block.
+    pub fn total_groups(&self) -> u64 {
+        self.state.read().replicas.groups()
+    }
+
+    /// Clients use only the first location of an index. They get corrupt blocks only if the others
+    /// are too few.
+    pub(super) fn group_locations(&self, group: &Group, now: Instant) -> Vec<Location> {
+        let state = self.state.read();
+        let holders = state.row_holders(group.id.get(), now);
+        let (wanted, is_readable) = (group.wanted(), group.is_readable(&holders));
+        let is_bad = |own: &Holder| group.condition(own) == Condition::Corrupt;
+        let rank = |own: &Holder| {
+            let is_of_use = wanted.contains(own.index()) && !(is_readable && is_bad(own));
+            own.rank(&group.part(own)).filter(|_| is_of_use)
+        };
+        let mut chosen: Vec<&Holder> = Vec::new();
+        for of_index in holders.chunk_by(|one, next| one.index() == next.index()) {
+            let best = of_index.iter().filter_map(rank).min();
+            chosen.extend(of_index.iter().filter(|own| best.is_some() && rank(own) == best));
+        }
+        chosen.shuffle(&mut rand::rng());
+        chosen
+            .sort_by_key(|own| (own.standing.is_stale, !own.standing.is_in_service(), own.index()));
+        let is_corrupt = chosen.iter().any(|own| is_bad(own));
+        let locations = chosen.into_iter().filter_map(|own| state.locate(own, now));
+        locations.map(|location| Location { is_corrupt, ..location }).collect()
+    }
+
+    /// Whether DataNodes that are expected back may have blocks of a group.
+    pub(super) fn group_may_return(&self, group: &Group, now: Instant) -> bool {
+        let state = self.state.read();
+        let holders = state.row_holders(group.id.get(), now);
+        // An open group has no length yet.
+        let lacks_index =
+            group.block.length == 0 || group.indices(&holders, |_, _| true) != group.wanted();
+        let is_away = |own: &Holder| {
+            own.standing.service == Service::Maintenance
+                && !own.standing.is_live
+                && group.condition(own) != Condition::Outdated
+        };
+        (lacks_index && state.expects_datanodes(now)) || holders.iter().any(is_away)
+    }
+}
