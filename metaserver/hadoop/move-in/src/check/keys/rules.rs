@@ -230,7 +230,12 @@ pub(super) const RULES: &[(&str, Rule)] = &[
     ("dfs.namenode.posix.acl.inheritance.enabled", rights("true")),
     (
         "dfs.permissions.ContentSummary.subAccess",
-        NotNeeded("a user may count what that user may list"),
+        Differs {
+            unless: "false",
+            problem: "With this key, HDFS refuses to count a sticky directory with files of other \
+                      users. In metafs, a user may count all that the user may list",
+            remedy: "To hide the sizes of files, take away the right to list their directory",
+        },
     ),
     ("manage.include.files", NotNeeded("only Ambari reads it")),
     (
