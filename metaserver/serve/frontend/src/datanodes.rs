@@ -24,8 +24,10 @@ impl Space {
 /// Returns the finalized replicas of a block, or its pipeline while it is being written.
 pub fn locate(datanodes: &Datanodes, block: &FileBlock, now: Instant) -> Vec<Location> {
     match &block.pipeline {
-        Some(pipeline) if !pipeline.is_empty() => datanodes.pipeline(pipeline, now),
-        _ => datanodes.locations(&block.block, now),
+        Some(pipeline) if !pipeline.is_empty() => {
+            datanodes.pipeline_of(block.block.id, pipeline, now)
+        }
+        _ => datanodes.locations(block, now),
     }
 }
 

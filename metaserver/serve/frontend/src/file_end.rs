@@ -20,8 +20,12 @@ pub fn clip(file: &FileBlocks, offset: u64, stored: &FileBlock) -> Block {
 }
 
 /// Whether the file has a last block, and readers need not ask a DataNode for its length.
+///
+/// Readers get no byte of an open group: no DataNode knows its length, and a recovery can cut it.
 pub fn is_last_block_complete(file: &FileBlocks) -> bool {
-    file.last.as_ref().is_some_and(|(_, last)| !file.under_construction || !last.is_being_written())
+    file.last.as_ref().is_some_and(|(_, last)| {
+        !file.under_construction || !last.is_being_written() || last.striping.is_some()
+    })
 }
 
 /// Lets a file that was open at a restore end with its stored bytes, if the DataNodes of its last
@@ -38,6 +42,10 @@ pub fn hide_lost_end(
     datanodes: &Datanodes,
     file: &mut FileBlocks,
 ) -> Result<bool, Failure> {
+    if file.ec_policy.is_some() {
+        // Readers get only committed groups, and those never change.
+        return Ok(false);
+    }
     if !file.under_construction {
         fall_back_to_object(datanodes, file);
         return Ok(false);
@@ -106,7 +114,7 @@ fn restored_length(
 pub(crate) fn fall_back_to_object(datanodes: &Datanodes, file: &mut FileBlocks) {
     let Some((start, last)) = &file.last else { return };
     let needed = clip(file, *start, last).length;
-    if last.is_finished() && last.block.length == needed {
+    if last.striping.is_some() || (last.is_finished() && last.block.length == needed) {
         return;
     }
     let (stored, now) = (datanodes.stored_length(last), Instant::now());
@@ -140,6 +148,7 @@ mod tests {
             for (length, has_object) in [(4, true), (5, true), (6, false)] {
                 let mut file = FileBlocks {
                     encryption: None,
+                    ec_policy: None,
                     layout: Layout::Replicated { replication: 1, blocks: 1 },
                     length,
                     under_construction: false,

@@ -5,6 +5,7 @@ use metafs_namespace::access::Access;
 use metafs_namespace::features::{STORAGE_POLICY, STORAGE_TYPES};
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
+use metafs_namespace::striping::Striping;
 use metafs_namespace::{Caller, ErrorKind, Failure, Format, FsError, Mutation};
 
 use crate::backend::{Backend, CommittedView};
@@ -73,11 +74,16 @@ pub fn types_for(backend: &dyn Backend, policy: StoragePolicy) -> Types {
 ///
 /// # Errors
 /// If the server cannot read its namespace.
-pub async fn types_of_file(backend: &dyn Backend, inode: u64) -> Result<Types, FsError> {
+pub async fn types_of_file(
+    backend: &dyn Backend,
+    inode: u64,
+    striping: Option<Striping>,
+) -> Result<Types, FsError> {
     if !backend.datanodes().has_storage_types() {
         return Ok(Types::default());
     }
-    Ok(types_for(backend, backend.fetch(|view| Ok(view.policy_of(inode)?)).await?))
+    let policy = backend.fetch(|view| Ok(view.policy_of(inode)?)).await?;
+    Ok(types_for(backend, policy.for_striping(striping)))
 }
 
 /// The storage types that HDFS lists for a policy: those for its replicas, and the fallbacks for

@@ -9,11 +9,13 @@ use metafs_datanodes::{
 pub(crate) use metafs_frontend::storage_type;
 use metafs_namespace::access::Access;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::striping::GroupId;
 use metafs_namespace::{ErrorKind, Failure};
 use metafs_types::wall_clock::now_ms;
 
 use crate::call::{Call, CallResult, decode_nested};
 use crate::file_rights::{self, Subject};
+use crate::groups;
 use crate::proto::hdfs::datanode_info_proto::AdminState as AdminStateProto;
 use crate::proto::hdfs::{
     BlockProto, DatanodeIdProto, DatanodeInfoProto, DatanodeStorageProto, ExtendedBlockProto,
@@ -160,7 +162,7 @@ pub(crate) fn block_to_proto(block: Block) -> BlockProto {
     BlockProto { block_id: id, gen_stamp: generation_stamp, num_bytes: Some(length) }
 }
 
-/// Returns a block with its DataNodes, and with an empty token.
+/// Returns a block or a group with its DataNodes, and with empty tokens.
 pub(crate) fn located_block(
     pool: &str,
     offset: u64,
@@ -174,14 +176,20 @@ pub(crate) fn located_block(
         generation_stamp,
         num_bytes: Some(length),
     };
-    let mut located = LocatedBlockProto { b, offset, ..LocatedBlockProto::default() };
+    // Clients know a group by this field, even if it is empty.
+    let block_indices = GroupId::of(id).map(|_| Vec::new());
+    let mut located =
+        LocatedBlockProto { b, offset, block_indices, ..LocatedBlockProto::default() };
     add_locations(&mut located, locations);
     located
 }
 
 /// Adds DataNodes to a block. Each one needs a storage type and a storage id, which writers use.
 pub(crate) fn add_locations(block: &mut LocatedBlockProto, locations: Vec<Location>) {
-    for Location { datanode, storage, kind, .. } in locations {
+    for Location { datanode, storage, kind, index, .. } in locations {
+        if let Some(index) = index {
+            groups::add_index(block, index);
+        }
         block.locs.push(datanode_info(datanode));
         block.storage_types.push(storage_type(kind).into());
         block.storage_ids.push(storage);
@@ -218,7 +226,8 @@ pub(crate) async fn report_bad_blocks(call: &mut Call<'_>, request: &[u8]) -> Ca
 /// Marks the replicas of a block at its locations.
 pub(crate) fn mark_damaged(call: &Call<'_>, located: &LocatedBlockProto) {
     let (block, reporter) = (block(&located.b), call.context.ip);
-    for datanode in located.locs.iter().map(|location| &location.id.datanode_uuid) {
+    for (position, datanode) in located.locs.iter().map(|own| &own.id.datanode_uuid).enumerate() {
+        let block = Block { id: groups::replica_id(located, position), ..block };
         if call.backend().datanodes().mark_damaged(datanode, &block, Instant::now()) {
             tracing::warn!(%reporter, %block, datanode, "a replica is corrupt");
         }

@@ -1,6 +1,7 @@
 //! Converts erasure coding policies to and from Hadoop's messages.
 
 use metafs_namespace::erasure_coding::{EcPolicy, Entry, NewPolicy, PolicyState};
+use metafs_namespace::striping::Striping;
 
 use crate::proto::hdfs::{
     EcSchemaOptionEntryProto, EcSchemaProto, ErasureCodingPolicyProto, ErasureCodingPolicyState,
@@ -14,6 +15,13 @@ pub(crate) fn to_proto(policy: EcPolicy) -> ErasureCodingPolicyProto {
         proto.schema = Some(schema(policy));
     }
     proto
+}
+
+/// Returns the geometry in a result of [`to_proto`].
+pub(crate) fn striping(proto: &ErasureCodingPolicyProto) -> Option<Striping> {
+    let NewPolicy { data, parity, cell, .. } = requested(proto);
+    let [policy, data, parity] = [proto.id, data, parity].map(|own| u8::try_from(own).ok());
+    Some(Striping { policy: policy?, data: data?, parity: parity?, cell })
 }
 
 fn schema(policy: EcPolicy) -> EcSchemaProto {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use metafs_datanodes::{External, ExternalAddress, Route};
 use metafs_frontend::block_store;
 use metafs_namespace::blocks::INLINE_POOL;
+use metafs_namespace::striping::block_number;
 
 use crate::call::Call;
 use crate::proto::hdfs::{
@@ -69,7 +70,7 @@ impl Addresses {
         let Some(external) = &self.0 else { return };
         self.apply(&mut block.locs);
         let servers = &external.addresses.servers;
-        let first = block.b.block_id.checked_rem(servers.len() as u64).unwrap_or(0);
+        let first = block_number(block.b.block_id).checked_rem(servers.len() as u64).unwrap_or(0);
         // Workers have no external addresses, and each server can read the object store.
         // The first one spreads the load, and this one is known to run.
         let (mut reader, own) = (servers.values().nth(first as usize), servers.get(&external.own));

@@ -47,7 +47,7 @@ pub(crate) fn check(
 ) -> Result<(), Failure> {
     let name = || match subject {
         Subject::File { path, inode } => format!("{path} (inode {inode})"),
-        Subject::Block(id) => format!("blk_{id}"),
+        Subject::Block(id) => format!("blk_{}", id.cast_signed()),
     };
     let missing =
         || FsError::new(ErrorKind::FileNotFound, format!("File does not exist: {}", name()));

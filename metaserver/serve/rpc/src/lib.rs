@@ -36,6 +36,7 @@ mod exclusions;
 mod external;
 mod file_rights;
 mod go_client;
+mod groups;
 mod ha_protocol;
 mod java_names;
 mod limits;

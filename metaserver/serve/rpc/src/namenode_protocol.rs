@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use metafs_datanodes::Location;
+use metafs_datanodes::{Location, Version};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{CommittedView, safe_mode};
 use metafs_namespace::blocks::Block;
+use metafs_namespace::striping::InternalId;
 use metafs_namespace::{ErrorKind, FsError, RowsError};
 use metafs_types::wall_clock::now_ms;
 
@@ -66,10 +67,13 @@ async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     let sample = tokio::task::spawn_blocking(sample).await.map_err(stopped)?;
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let (mut blocks, mut hot) = (Vec::new(), Vec::new());
-    let mut take = |block: Block, wanted: &mut u64| {
-        if *wanted > 0 {
-            *wanted = wanted.saturating_sub(block.length);
-            blocks.push(with_locations(block, datanodes.locations(&block, now)));
+    let mut take = |version: Version, wanted: &mut u64| {
+        if *wanted > 0 && version.block.length >= min_length {
+            // The Balancer moves one internal block of a group.
+            let length = version.block.length;
+            let moved = version.striping.map_or(length, |own| own.internal_length(length, 0));
+            *wanted = wanted.saturating_sub(moved);
+            blocks.push(with_locations(version, datanodes.locations(version, now)));
         }
     };
     for slice in sample.chunks(SLICE) {
@@ -86,16 +90,22 @@ async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     encode(&GetBlocksResponseProto { blocks: BlocksWithLocationsProto { blocks } })
 }
 
-/// Selects the replicas of finished blocks, each with whether its file was used after `hot_since`.
+/// Returns the finished blocks and groups of these replicas, each with whether its file was used
+/// after `hot_since`.
 fn movable(
     view: &CommittedView<'_>,
     replicas: &[Block],
     hot_since: Option<i64>,
-) -> Result<Vec<(Block, bool)>, RowsError> {
+) -> Result<Vec<(Version, bool)>, RowsError> {
     let mut found = Vec::new();
     for &block in replicas {
         let Some(stored) = view.block_by_id(block.id)? else { continue };
-        if stored.block.block == block && stored.block.is_finished() {
+        let version = Version::from(&stored.block);
+        let mut current = Block { id: block.id, ..version.block };
+        if let Some((striping, id)) = version.striping.zip(InternalId::of(block.id)) {
+            current.length = striping.internal_length(current.length, id.index());
+        }
+        if current == block && stored.block.is_finished() {
             let is_hot = match hot_since {
                 None => false,
                 Some(since) => view.inode(stored.file)?.is_some_and(|inode| {
@@ -103,15 +113,28 @@ fn movable(
                         || inode.file().is_some_and(|file| file.lease.is_some())
                 }),
             };
-            found.push((block, is_hot));
+            found.push((version, is_hot));
         }
     }
     Ok(found)
 }
 
-fn with_locations(block: Block, locations: Vec<Location>) -> BlockWithLocationsProto {
-    let mut proto = BlockWithLocationsProto { block: block_to_proto(block), ..Default::default() };
-    for Location { datanode, storage, kind, .. } in locations {
+fn with_locations(version: Version, locations: Vec<Location>) -> BlockWithLocationsProto {
+    let mut proto = BlockWithLocationsProto {
+        block: block_to_proto(version.block),
+        indices: version.striping.map(|_| Vec::new()),
+        data_block_num: version.striping.map(|own| own.data.into()),
+        cell_size: version.striping.map(|own| own.cell),
+        ..Default::default()
+    };
+    for Location { datanode, storage, kind, index, .. } in locations {
+        if let Some(indices) = &mut proto.indices {
+            // The Balancer drops a second location on a DataNode, but not its index.
+            if proto.datanode_uuids.contains(&datanode.registration.uuid) {
+                continue;
+            }
+            indices.extend(index);
+        }
         proto.datanode_uuids.push(datanode.registration.uuid);
         proto.storage_uuids.push(storage);
         proto.storage_types.push(storage_type(kind).into());

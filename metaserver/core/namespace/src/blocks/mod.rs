@@ -20,6 +20,7 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use crate::block_backup::{Dropped, Line, Mark};
+use crate::erasure_coding::EcPolicy;
 use crate::error::{ErrorKind, FsError};
 use crate::inode::layout::Layout;
 use crate::snapshots::Sharing;
@@ -266,6 +267,7 @@ pub struct AddedBlock {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileBlocks {
     pub layout: Layout,
+    pub ec_policy: Option<EcPolicy>,
     /// Length of the file without a block that is being written.
     pub length: u64,
     pub under_construction: bool,

@@ -287,6 +287,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
         };
         let mut found = FileBlocks {
             layout,
+            ec_policy: inode.ec_policy(),
             length: file.length,
             under_construction: file.lease.is_some(),
             blocks: Vec::new(),

@@ -255,7 +255,8 @@ impl Move {
         let request = placement::Request {
             replicas: self.file.status.replication.min(MAX_REPLICAS).into(),
             block_size: data.len() as u64,
-            types: storage_policy::types_of_file(&*self.backend, self.file.status.inode).await?,
+            types: storage_policy::types_of_file(&*self.backend, self.file.status.inode, None)
+                .await?,
             ..placement::Request::default()
         };
         let (datanodes, now) = (self.backend.datanodes(), Instant::now());

@@ -6,14 +6,15 @@
 use std::time::Instant;
 
 use metafs_datanodes::storage_types::{Fallback, Types};
-use metafs_datanodes::{DatanodeCounts, Datanodes, Location, placement};
+use metafs_datanodes::{DatanodeCounts, Datanodes, Location, Version, placement};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{CommittedView, storage_policy, storage_type};
 use metafs_hadoop_client::token::Mode;
 use metafs_namespace::access::Access;
-use metafs_namespace::blocks::{Block, LAST_RESERVED_BLOCK, Target};
+use metafs_namespace::blocks::{LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::Mutation;
 use metafs_namespace::reply::FileEnd;
+use metafs_namespace::striping::{GroupId, Striping};
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
 use crate::call::{Call, CallResult, decode, encode};
@@ -21,6 +22,7 @@ use crate::datanodes::{REPORT_TIMEOUT, add_locations, block, located_block};
 use crate::error::RpcError;
 use crate::exclusions::excluded;
 use crate::file_rights::{self, Subject};
+use crate::groups;
 use crate::proto::hdfs::{
     AbandonBlockRequestProto, AddBlockFlagProto, AddBlockRequestProto, AddBlockResponseProto,
     DatanodeInfoProto, ExtendedBlockProto, GetAdditionalDatanodeRequestProto,
@@ -57,6 +59,10 @@ pub(super) async fn add_token(
         let pool = Box::pin(call.backend().block_pool()).await?.pool_id;
         let (access, user) = (BlockAccess::of(call.backend())?, &call.context.identity.user);
         block.block_token = access.token(user, &pool, block.b.block_id, mode);
+        if block.block_indices.is_some() {
+            block.b.pool_id = pool;
+            groups::sign(block, &access, user, mode);
+        }
     }
     Ok(())
 }
@@ -119,8 +125,9 @@ fn uuids(datanodes: &[DatanodeInfoProto]) -> Vec<String> {
 ///
 /// The pipeline has acknowledged such a block to its writer. Its report may have gone to another
 /// leader, or its replicas may have been lost since. Waiting helps in neither case.
-pub(super) async fn is_confirmed(datanodes: &Datanodes, block: &Block) -> bool {
-    !datanodes.is_unconfirmed(block.id) || datanodes.wait_for_replica(block, REPORT_TIMEOUT).await
+pub(super) async fn is_confirmed(datanodes: &Datanodes, version: Version) -> bool {
+    !datanodes.is_unconfirmed(version.block.id)
+        || datanodes.wait_for_replica(version, REPORT_TIMEOUT).await
 }
 
 /// Commits the previous block of a file, and adds another one.
@@ -134,11 +141,11 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         return Err(use_webhdfs(&call.settings()?.nameservice, &path));
     }
     let previous = request.previous.as_ref().map(block);
-    let datanodes = call.backend().datanodes();
+    let (datanodes, striping) = (call.backend().datanodes(), layout.striping());
     if let Some(penultimate) = penultimate.map(|penultimate| penultimate.block)
         // Otherwise the client repeats the call that has added the last block.
         && previous.is_none_or(|previous| !previous.is_same_version(&penultimate))
-        && !is_confirmed(datanodes, &penultimate).await
+        && !is_confirmed(datanodes, Version { block: penultimate, striping }).await
     {
         let message = format!("Not replicated yet: {path}");
         return Err(FsError::new(ErrorKind::NotReplicatedYet, message).into());
@@ -146,20 +153,20 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
     let is_retry = !request.exclude_nodes.is_empty() && call.server.abandoned.take(inode);
     let has_flag = |flag: AddBlockFlagProto| request.flags.contains(&flag.into());
     let placement = placement::Request {
-        replicas: file.replication.into(),
+        replicas: striping.map_or(file.replication.into(), |own| own.width().into()),
         block_size: file.block_size,
         writer: (!has_flag(AddBlockFlagProto::IgnoreClientLocality)).then_some(call.client_ip()),
         avoid_writer: has_flag(AddBlockFlagProto::NoLocalWrite),
         existing: Vec::new(),
         excluded: excluded(call, &request.exclude_nodes, is_retry),
         favored: call.server.favored.resolve(datanodes, &request.favored_nodes).await,
-        types: storage_policy::types_of_file(call.backend(), inode).await?,
-        is_group: false,
+        types: storage_policy::types_of_file(call.backend(), inode, striping).await?,
+        is_group: striping.is_some(),
     };
-    let pipeline = match choose_pipeline(call, &path, &placement) {
+    let pipeline = match choose_pipeline(call, &path, &placement, striping) {
         Err(_) if is_retry => {
             let excluded = excluded(call, &request.exclude_nodes, false);
-            choose_pipeline(call, &path, &placement::Request { excluded, ..placement })?
+            choose_pipeline(call, &path, &placement::Request { excluded, ..placement }, striping)?
         }
         chosen => chosen?,
     };
@@ -170,10 +177,19 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
     };
     datanodes.expect_block(added.block.id, &added.pipeline, file.block_size);
     // A repeated call gets the block and the pipeline of the first one.
-    let locations = datanodes.pipeline(&added.pipeline, Instant::now());
+    let locations = datanodes.pipeline_of(added.block.id, &added.pipeline, Instant::now());
+    if striping.is_some()
+        && locations.len() < added.pipeline.iter().filter(|own| !own.is_hole()).count()
+    {
+        // The client would give up the indices whose DataNodes this server does not know yet.
+        metafs_frontend::check_reported(call.backend())?;
+    }
     let pool = call.backend().block_pool().await?.pool_id;
     let mut block = located_block(&pool, added.offset, added.block, locations);
-    call.address_pipeline(&mut block.locs);
+    match striping {
+        Some(_) => call.addresses().apply(&mut block.locs),
+        None => call.address_pipeline(&mut block.locs),
+    }
     add_token(call, &mut block, Mode::Write).await?;
     encode(&AddBlockResponseProto { block })
 }
@@ -183,13 +199,26 @@ fn choose_pipeline(
     call: &Call<'_>,
     path: &str,
     placement: &placement::Request,
+    striping: Option<Striping>,
 ) -> Result<Vec<Target>, RpcError> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let chosen = datanodes.choose(placement, now);
-    if !chosen.is_empty() {
+    if chosen.len() >= striping.map_or(1, |own| usize::from(own.data)) {
         return Ok(chosen.iter().map(Location::target).collect());
     }
-    let DatanodeCounts { registered, live, with_storages, .. } = datanodes.counts(now);
+    if let Some(striping) = striping {
+        metafs_frontend::check_reported(call.backend())?;
+        let policy = call.backend().applied(|view| Ok(view.ec_policy(striping.policy)?))?;
+        let reason = datanodes.explain_lacking_type(placement, now);
+        return Err(RpcError::io(format!(
+            "File {path} could only be written to {} of the {} required nodes for {}: {}",
+            chosen.len(),
+            striping.data,
+            policy.map(|policy| policy.to_string()).unwrap_or_default(),
+            reason.unwrap_or_else(|| shortage(datanodes.counts(now), placement)),
+        )));
+    }
+    let counts @ DatanodeCounts { registered, with_storages, .. } = datanodes.counts(now);
     let pool = call.backend().peek(|view| Ok(view.block_pool()?)).flatten();
     if registered == 0 && pool.is_none_or(|pool| pool.last_block == LAST_RESERVED_BLOCK) {
         return Err(use_webhdfs(&call.settings()?.nameservice, path));
@@ -199,18 +228,22 @@ fn choose_pipeline(
         let message = "The DataNodes have not registered with this server yet; retry";
         return Err(FsError::new(ErrorKind::Retriable, message).into());
     }
-    if let Some(reason) = datanodes.explain_lacking_type(placement, now) {
-        return Err(RpcError::io(format!(
-            "File {path} could not be written to any DataNode: {reason}"
-        )));
-    }
-    Err(RpcError::io(format!(
-        "File {path} could not be written to any DataNode: {live} of {} are live, the client \
-         excludes {}, and the others have no room for a block of {} bytes or too many connections",
-        registered,
+    let reason = datanodes
+        .explain_lacking_type(placement, now)
+        .unwrap_or_else(|| shortage(counts, placement));
+    Err(RpcError::io(format!("File {path} could not be written to any DataNode: {reason}")))
+}
+
+/// Says why no more DataNodes were chosen.
+fn shortage(counts: DatanodeCounts, placement: &placement::Request) -> String {
+    format!(
+        "{} of {} are live, the client excludes {}, and the others have no room for a block of {} \
+         bytes or too many connections",
+        counts.live,
+        counts.registered,
         placement.excluded.len(),
         placement.block_size
-    )))
+    )
 }
 
 /// Removes a block that the client could not write.
@@ -243,9 +276,14 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
     let path = path::normalize(src)?;
     let inode = opened_inode(call, &path, file_id).await?;
     let FileEnd { file, last, .. } = written_end(call, &path, inode, &client_name).await?;
+    if file.striping().is_some() {
+        return Err(RpcError::unsupported(format!(
+            "{path} is striped, so its writer cannot replace a DataNode"
+        )));
+    }
     let is_last = last.is_some_and(|last| last.block.id == blk.block_id);
     if call.backend().security().has_block_tokens() && !is_last {
-        let message = format!("blk_{} is not the last block of {path}", blk.block_id);
+        let message = format!("blk_{} is not the last block of {path}", blk.block_id.cast_signed());
         return Err(FsError::new(ErrorKind::AccessControl, message).into());
     }
     // A token to copy a block also lets the client read it.
@@ -260,7 +298,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
     let types = Types {
         fallback: Fallback::Copy,
         existing: existings.iter().zip(&existing_storage_uuids).map(kind).collect(),
-        ..storage_policy::types_of_file(call.backend(), inode).await?
+        ..storage_policy::types_of_file(call.backend(), inode, None).await?
     };
     let storage_types = types.existing.iter().map(|kind| storage_type(*kind).into()).collect();
     let placement = placement::Request {
@@ -326,6 +364,13 @@ pub(super) async fn update_block_for_pipeline(call: &mut Call<'_>, request: &[u8
     // The client knows the DataNodes and the offset, for which HDFS sends -1.
     let b = ExtendedBlockProto { generation_stamp, ..block };
     let mut block = LocatedBlockProto { b, offset: u64::MAX, ..LocatedBlockProto::default() };
+    if let Some(group) = GroupId::of(block.b.block_id) {
+        let stored = call.backend().fetch(|view| Ok(view.block_by_id(group.get())?)).await?;
+        let Some(striping) = stored.and_then(|stored| stored.block.striping) else {
+            return Err(RpcError::io(format!("blk_{} was deleted", group.get().cast_signed())));
+        };
+        (0..striping.width()).for_each(|index| groups::add_index(&mut block, index));
+    }
     add_token(call, &mut block, Mode::Write).await?;
     encode(&UpdateBlockForPipelineResponseProto { block })
 }

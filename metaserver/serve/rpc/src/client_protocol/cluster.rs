@@ -160,21 +160,30 @@ pub(super) async fn stats(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
 pub(super) async fn replicated_block_stats(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
     let blocks = blocks_status(call).await?;
     let risks = call.backend().datanodes().block_risks().unwrap_or_default();
+    let groups = risks.groups;
     encode(&GetFsReplicatedBlockStatsResponseProto {
-        low_redundancy: blocks.under_replicated,
-        corrupt_blocks: blocks.corrupt,
-        missing_blocks: blocks.missing,
-        blocks_in_future: blocks.from_future,
-        pending_deletion_blocks: blocks.pending_deletions,
+        low_redundancy: blocks.under_replicated.saturating_sub(groups.under_replicated),
+        corrupt_blocks: blocks.corrupt.saturating_sub(groups.corrupt),
+        missing_blocks: blocks.missing.saturating_sub(groups.missing),
+        blocks_in_future: blocks.from_future.saturating_sub(groups.from_future),
+        pending_deletion_blocks: blocks.pending_deletions.saturating_sub(groups.pending_deletions),
         missing_repl_one_blocks: risks.missing_unreplicated,
-        highest_prio_low_redundancy_blocks: Some(risks.last_replica),
+        highest_prio_low_redundancy_blocks: Some(
+            risks.last_replica.saturating_sub(groups.last_replica),
+        ),
     })
 }
 
-pub(super) async fn block_group_stats(_call: &mut Call<'_>, _request: &[u8]) -> CallResult {
+pub(super) async fn block_group_stats(call: &mut Call<'_>, _request: &[u8]) -> CallResult {
+    blocks_status(call).await?;
+    let groups = call.backend().datanodes().block_risks().unwrap_or_default().groups;
     encode(&GetFsEcBlockGroupStatsResponseProto {
-        highest_prio_low_redundancy_blocks: Some(0),
-        ..GetFsEcBlockGroupStatsResponseProto::default()
+        low_redundancy: groups.under_replicated,
+        corrupt_blocks: groups.corrupt,
+        missing_blocks: groups.missing,
+        blocks_in_future: groups.from_future,
+        pending_deletion_blocks: groups.pending_deletions,
+        highest_prio_low_redundancy_blocks: Some(groups.last_replica),
     })
 }
 

@@ -18,9 +18,12 @@ use super::located::Locator;
 use crate::call::{Call, CallResult};
 use crate::data_transfer::locations;
 use crate::datanodes::{datanode_info, storage_type};
+use crate::{ec_policy, groups};
 
 /// The field `locations` of a status.
 const LOCATIONS: u64 = 12;
+/// A `TokenProto` with its four required fields.
+const EMPTY_TOKEN: [u8; 8] = [0x0a, 0, 0x12, 0, 0x1a, 0, 0x22, 0];
 /// Usual size of a file with one block in bytes.
 const FILE_SIZE: usize = 1536;
 
@@ -133,7 +136,8 @@ impl<'a> Blocks<'a> {
                 self.put_file(out, LOCATIONS, file);
             }
         });
-        Ok(blocks * inode.file().map_or(0, |file| usize::from(file.replication)))
+        let replication = inode.file().map_or(0, |file| usize::from(file.replication));
+        Ok(blocks * inode.striping().map_or(replication, |own| own.width().into()))
     }
 
     /// Appends the `LocatedBlocksProto` of [`Locator::blocks`].
@@ -157,17 +161,20 @@ impl<'a> Blocks<'a> {
         if let Some(info) = encryption_info(file.encryption.as_deref()) {
             out.message(6, &info);
         }
+        if let Some(policy) = file.ec_policy {
+            out.message(7, &ec_policy::to_proto(policy));
+        }
         out.end_message(start);
     }
 
-    /// Returns whether the block has locations.
+    /// Returns whether the block has the locations that a reader needs.
     fn encode_block(&mut self, file: &FileBlocks, (offset, stored): &(u64, FileBlock)) -> bool {
         let is_plain = stored.is_finished()
             && !self.locator.is_tiered(stored)
             && !self.locator.addresses.are_external();
         let put = |storages: &[EncodedLocation<'_>]| {
             self.block.clear();
-            self.block.reserve(FILE_SIZE / 2);
+            self.block.reserve(storages.len() * FILE_SIZE / 6);
             let mut out = Encoder(&mut self.block);
             let extended = out.begin_message(1);
             out.bytes(1, self.locator.pool.as_bytes());
@@ -178,17 +185,26 @@ impl<'a> Blocks<'a> {
             out.number(2, *offset);
             storages.iter().for_each(|storage| out.bytes(3, storage.datanode));
             out.number(4, false.into());
-            let token = out.begin_message(5);
-            (1..=4).for_each(|field| out.bytes(field, &[]));
-            out.end_message(token);
+            out.bytes(5, &EMPTY_TOKEN);
             storages.iter().for_each(|storage| out.number(7, storage_type(storage.kind) as u64));
             storages.iter().for_each(|own| out.bytes(8, own.storage.as_bytes()));
+            if stored.striping.is_some() {
+                let indices = out.begin_message(9);
+                out.0.extend(storages.iter().map(|own| own.index));
+                out.end_message(indices);
+                storages.iter().for_each(|_| out.bytes(10, &EMPTY_TOKEN));
+            }
         };
-        if is_plain && self.finder.healthy(&stored.block, put) {
+        let is_encoded = is_plain
+            && match stored.striping {
+                Some(striping) => self.finder.healthy_group(&stored.block, striping, put),
+                None => self.finder.healthy(&stored.block, put),
+            };
+        if is_encoded {
             return true;
         }
         let located = self.locator.block_of(file, *offset, stored);
         self.block = located.encode_to_vec();
-        !located.locs.is_empty()
+        groups::is_located(&located, stored.striping)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use metafs_datanodes::Version;
 use metafs_frontend::new_file::{NewFile, Start, require_existing, writer_host};
 use metafs_frontend::replicas::mover;
 use metafs_frontend::storage_policy;
@@ -168,6 +169,10 @@ async fn check_last_block(
     if last.is_being_written() || file.lease.is_some_and(|open| &*open.holder == holder) {
         return Ok(());
     }
+    // The mutation refuses to continue a group.
+    if last.striping.is_some() && !new_block {
+        return Ok(());
+    }
     let (datanodes, block) = (call.backend().datanodes(), last.block);
     if datanodes.is_in_store(&last) || last.tier.is_tiered() {
         let stays = last.backed_up().is_some() && (new_block || block.length == file.block_size);
@@ -178,8 +183,8 @@ async fn check_last_block(
         Box::pin(metafs_frontend::block_store::await_replica(call.backend(), &last)).await?;
     }
     // A new leader may get a report a moment later than the one that has closed the file.
-    if datanodes.wait_for_replica(&block, REPORT_TIMEOUT).await
-        && datanodes.has_live_replica(&block, Instant::now())
+    if datanodes.wait_for_replica(&last, REPORT_TIMEOUT).await
+        && datanodes.has_live_replica(&last, Instant::now())
     {
         if !new_block && block.length < file.block_size {
             new_stamp::check(call, &last, holder)?;
@@ -187,10 +192,11 @@ async fn check_last_block(
         return Ok(());
     }
     // A replica that is readable but not good is about to be reported, or to be cut back.
-    let health = datanodes.health(&block, file.replication, Instant::now());
-    let is_due = health.in_service + health.leaving > 0
+    let health = datanodes.health(&last, file.replication, Instant::now());
+    let needed = last.striping.map_or(1, |own| usize::from(own.needed(block.length)));
+    let is_due = health.in_service + health.leaving >= needed
         || datanodes.awaits_reports(Instant::now())
-        || datanodes.awaits_holder_of(&block, Instant::now());
+        || datanodes.awaits_holder_of(&last, Instant::now());
     // Hudi looks for these words of HDFS.
     let message =
         format!("append: lastBlock={block} of src={path} is not sufficiently replicated yet.");
@@ -252,10 +258,10 @@ async fn may_complete(
         // A new leader may not have applied the append yet.
         end = call.read_active(|view, _| Ok(view.file_end(inode)?)).await?.filter(is_own);
     }
-    let Some(FileEnd { penultimate, last: stored, .. }) = end else { return Ok(true) };
+    let Some(FileEnd { penultimate, last: stored, layout, .. }) = end else { return Ok(true) };
     let datanodes = call.backend().datanodes();
     if let Some(penultimate) = penultimate
-        && !blocks::is_confirmed(datanodes, &penultimate.block).await
+        && !blocks::is_confirmed(datanodes, Version::from(&penultimate)).await
     {
         return Ok(false);
     }
@@ -263,11 +269,12 @@ async fn may_complete(
     let Some(last) = &last.copied().or(stored.as_ref().map(|stored| stored.block)) else {
         return Ok(true);
     };
+    let version = Version { block: *last, striping: layout.striping() };
     if stored.as_ref().is_some_and(|stored| stored.block == *last && !stored.has_targets()) {
         // The client repeats the call, or has appended nothing.
-        return Ok(blocks::is_confirmed(datanodes, last).await);
+        return Ok(blocks::is_confirmed(datanodes, version).await);
     }
-    if datanodes.wait_for_replica(last, REPORT_TIMEOUT).await {
+    if datanodes.wait_for_replica(version, REPORT_TIMEOUT).await {
         return Ok(true);
     }
     if stored.is_some_and(|stored| datanodes.awaits_report_of(&stored, Instant::now())) {

@@ -9,10 +9,10 @@ use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
 use metafs_namespace::{ErrorKind, FsError, RowsError};
 
 use crate::call::Call;
-use crate::datanodes;
 use crate::error::RpcError;
 use crate::external::Addresses;
 use crate::proto::hdfs::{LocatedBlockProto, LocatedBlocksProto};
+use crate::{datanodes, ec_policy, groups};
 
 /// Finds the replicas of blocks.
 pub(super) struct Locator<'a> {
@@ -58,12 +58,12 @@ impl<'a> Locator<'a> {
             // HDFS returns false for files without blocks.
             is_last_block_complete: file_end::is_last_block_complete(file),
             file_encryption_info: super::convert::encryption_info(file.encryption.as_deref()),
-            ..LocatedBlocksProto::default()
+            ec_policy: file.ec_policy.map(ec_policy::to_proto),
         }
     }
 
     pub(super) fn is_tiered(&self, block: &FileBlock) -> bool {
-        self.is_tiering && block.tier.is_tiered() && block.is_finished()
+        self.is_tiering && block.tier.is_tiered() && block.is_finished() && block.striping.is_none()
     }
 
     pub(super) fn block_of(
@@ -111,9 +111,12 @@ impl<'a> Locator<'a> {
         }
         let mut locations = metafs_frontend::locate(self.datanodes, block, self.now);
         if block.is_finished() {
-            skip_maintenance(&mut locations);
+            skip_maintenance(block, &mut locations);
         }
-        self.datanodes.sort_for(self.client, &mut locations);
+        // A reader of a group needs all indices, and the best replica of each is first already.
+        if block.striping.is_none() {
+            self.datanodes.sort_for(self.client, &mut locations);
+        }
         let corrupt = metafs_frontend::is_corrupt(block, &locations);
         LocatedBlockProto { corrupt, ..self.block_at(offset, block.block, locations) }
     }
@@ -131,11 +134,18 @@ impl<'a> Locator<'a> {
     }
 }
 
-/// Leaves out the DataNodes in maintenance, which may be off, as long as another one answers.
-fn skip_maintenance(locations: &mut Vec<Location>) {
+/// Leaves out the DataNodes in maintenance, which may be off, as long as enough others answer.
+fn skip_maintenance(block: &FileBlock, locations: &mut Vec<Location>) {
     let stays = |own: &Location| own.datanode.admin_state != AdminState::InMaintenance;
     let answers = |own: &Location| u128::from(own.datanode.silent_ms) < STALE_AFTER.as_millis();
-    if locations.iter().any(|own| stays(own) && answers(own)) {
+    let mut others = locations.iter().filter(|own| stays(own) && answers(own));
+    let are_enough = match block.striping {
+        Some(striping) => {
+            groups::suffice(striping, block.block.length, others.filter_map(|own| own.index))
+        }
+        None => others.next().is_some(),
+    };
+    if are_enough {
         locations.retain(stays);
     }
 }
@@ -149,12 +159,14 @@ pub(super) fn check_locations<'b>(
     path: &str,
     files: impl IntoIterator<Item = &'b LocatedBlocksProto>,
 ) -> Result<(), RpcError> {
-    let blocks = files.into_iter().flat_map(|file| &file.blocks);
-    let unlocated = blocks.filter(|block| block.locs.is_empty()).map(|block| block.b.block_id);
-    check_unlocated(call, path, &Vec::from_iter(unlocated))
+    let unlocated = files.into_iter().flat_map(|file| {
+        let striping = file.ec_policy.as_ref().and_then(ec_policy::striping);
+        file.blocks.iter().filter(move |block| !groups::is_located(block, striping))
+    });
+    check_unlocated(call, path, &Vec::from_iter(unlocated.map(|block| block.b.block_id)))
 }
 
-/// Like [`check_locations`], with the ids of the blocks that have no location.
+/// Like [`check_locations`], with the ids of the blocks that lack locations.
 pub(super) fn check_unlocated(call: &Call<'_>, path: &str, blocks: &[u64]) -> Result<(), RpcError> {
     if blocks.is_empty() {
         return Ok(());

@@ -186,7 +186,8 @@ fn entries(
         is_announced = is_announced || view.rows().expect_blocks(&mut files.map(|next| next.inode));
         let locations = locator.for_status(view, &status)?;
         let count = locations.as_ref().map_or(0, |file| file.blocks.len());
-        replicas = replicas.saturating_add(count.saturating_mul(status.replication.into()));
+        let each = status.ec_policy.map_or(status.replication, |own| own.striping.width().into());
+        replicas = replicas.saturating_add(count.saturating_mul(each.into()));
         converted.push(located_status(view, status, locations));
     }
     let left = u32::try_from(page.len()).unwrap_or(u32::MAX);

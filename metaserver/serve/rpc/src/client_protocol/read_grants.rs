@@ -9,11 +9,11 @@ use metafs_hadoop_client::token::{Grant, Mode};
 use metafs_namespace::blocks::Target;
 
 use crate::call::Call;
-use crate::datanodes;
 use crate::error::RpcError;
 use crate::proto::hdfs::{DatanodeInfoProto, LocatedBlocksProto};
+use crate::{datanodes, groups};
 
-/// Number of blocks that get their tokens before other calls run.
+/// Number of tokens that are signed before other calls run.
 const SLICE: usize = 256;
 /// Approximate bytes of a block with its token, and of each of its locations.
 const PART_BYTES: usize = 512;
@@ -23,12 +23,18 @@ pub(super) async fn grant(call: &Call<'_>, file: &mut LocatedBlocksProto) -> Res
     if file.last_block.is_none() {
         return Ok(());
     }
-    let may_wait = file.blocks.len() + 1 >= SLICE || !file.is_last_block_complete;
-    let parts =
-        if may_wait { file.blocks.iter().map(|block| 1 + block.locs.len()).sum() } else { 0_usize };
+    let all = file.blocks.iter().chain(&file.last_block);
+    let tokens: usize = all.map(|block| 1 + block.block_tokens.len()).sum();
+    let may_wait = tokens >= SLICE || !file.is_last_block_complete;
+    let parts = if may_wait {
+        file.blocks.iter().map(|block| 1 + block.locs.len() + block.block_tokens.len()).sum()
+    } else {
+        0_usize
+    };
     let _memory = hold_memory(call.client, parts * PART_BYTES)?;
     let access = BlockAccess::of(call.backend())?;
-    for (index, block) in file.blocks.iter_mut().chain(&mut file.last_block).enumerate() {
+    let mut signed = 0;
+    for block in file.blocks.iter_mut().chain(&mut file.last_block) {
         block.block_token = access.sign(Grant {
             user: call.context.identity.user.to_string(),
             pool: block.b.pool_id.clone(),
@@ -37,7 +43,10 @@ pub(super) async fn grant(call: &Call<'_>, file: &mut LocatedBlocksProto) -> Res
             // Only the block of an inline file has a token already.
             inline: mem::take(&mut block.block_token.password),
         });
-        if (index + 1).is_multiple_of(SLICE) {
+        groups::sign(block, &access, &call.context.identity.user, Mode::Read);
+        signed += 1 + block.block_tokens.len();
+        if signed >= SLICE {
+            signed = 0;
             tokio::task::yield_now().await;
         }
     }

@@ -16,7 +16,9 @@ mod slow;
 
 use std::time::{Duration, Instant};
 
-use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered, RegistrationError};
+use metafs_datanodes::{
+    Commands, Heartbeat, HeartbeatReply, NotRegistered, RegistrationError, Version,
+};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_frontend::{Backend, CommittedView, Freshness};
 use metafs_namespace::blocks::{Block, BlockPool};
@@ -255,6 +257,7 @@ async fn commit_block_synchronization(call: &mut Call<'_>, request: &[u8]) -> Ca
     };
     let (id, stored) = call.read_active(|view, _| find(view)).await?;
     let block = Block { id, generation_stamp: request.new_gen_stamp, length };
+    let striping = stored.as_ref().and_then(|stored| stored.block.striping);
     if stored.is_some_and(|stored| known.has_more_data(&stored.block, length, Instant::now())) {
         let message =
             format!("{before} has more than {length} bytes: its recovery missed a replica");
@@ -262,7 +265,7 @@ async fn commit_block_synchronization(call: &mut Call<'_>, request: &[u8]) -> Ca
     }
     if length > 0 {
         // Clients read the file as soon as it is closed.
-        known.wait_for_replica(&block, datanodes::REPORT_TIMEOUT).await;
+        known.wait_for_replica(Version { block, striping }, datanodes::REPORT_TIMEOUT).await;
     }
     call.backend().commit_recovery(block).await?;
     tracing::info!(%block, length, "recovered a block");
