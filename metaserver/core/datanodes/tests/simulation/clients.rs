@@ -38,8 +38,25 @@ impl Cluster {
 
     /// Creates a file, and returns the id of its first block. The file stays open.
     pub fn begin(&mut self, replication: u16, datanodes: &[usize]) -> u64 {
+        let id = self.next_number();
+        self.create(id, replication, None, datanodes);
+        id
+    }
+
+    /// The number that the next block or group will get.
+    pub fn next_number(&mut self) -> u64 {
         assert!(self.is_cleared());
-        let id = self.view().block_pool().unwrap().unwrap().last_block + 1;
+        self.view().block_pool().unwrap().unwrap().last_block + 1
+    }
+
+    /// Creates the file of the next block or group, and adds that to it.
+    pub fn create(
+        &mut self,
+        id: u64,
+        replication: u16,
+        ec_policy: Option<u8>,
+        datanodes: &[usize],
+    ) {
         let options = CreateOptions {
             permission: 0o644,
             unmasked: None,
@@ -54,7 +71,7 @@ impl Cluster {
             holder: holder(),
             host: None,
             key: None,
-            ec_policy: None,
+            ec_policy,
         });
         let Ok(Reply::Opened(status)) = created else { panic!("{created:?}") };
         let (inode, pipeline) = (status.inode, self.targets(datanodes));
@@ -67,7 +84,6 @@ impl Cluster {
         };
         self.mutate(add).unwrap();
         assert_eq!(self.promised.insert(id, (replication, 0)), None, "{id} is used twice");
-        id
     }
 
     /// Appends 100 bytes, if that is possible now.

@@ -197,12 +197,13 @@ impl Cluster {
     /// Carries out the commands of a DataNode. Unless it `succeeds`, copies fail and recoveries end
     /// halfway.
     pub fn work(&mut self, number: usize, succeeds: bool) {
-        for Commands { delete, copy, recover, .. } in
+        for Commands { delete, copy, repair, recover, .. } in
             std::mem::take(&mut self.datanodes[number].queue)
         {
-            self.commands += delete.len() + copy.len() + recover.len();
+            self.commands += delete.len() + copy.len() + repair.len() + recover.len();
             recover.into_iter().for_each(|command| self.recover(command, succeeds));
             copy.into_iter().filter(|_| succeeds).for_each(|command| self.copy(number, command));
+            repair.into_iter().filter(|_| succeeds).for_each(|order| self.rebuild(number, order));
             for block in delete {
                 let datanode = &mut self.datanodes[number];
                 let found = datanode.disk.get(&block.id).copied();

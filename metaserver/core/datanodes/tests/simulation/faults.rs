@@ -34,27 +34,33 @@ pub fn for_seeds(count: u64, run: fn(&mut StdRng)) {
 fn run(rng: &mut StdRng) {
     let mut cluster = Cluster::new(DATANODES);
     cluster.has_slow_disks = rng.random();
+    disturb(&mut cluster, client, rng);
+    heal(&mut cluster);
+    check_health(&cluster);
+}
+
+/// Runs five minutes of random messages, faults and calls of a client.
+pub fn disturb(cluster: &mut Cluster, client: fn(&mut Cluster, &mut StdRng), rng: &mut StdRng) {
+    let datanodes = cluster.datanodes.len();
     if rng.random() {
         cluster.back_up();
     }
     // The DataNodes that are slow to carry out commands, and to report.
-    let mut is_slow = [false; DATANODES];
+    let mut is_slow = vec![false; datanodes];
     for _ in 0..6000 {
         cluster.now += Duration::from_millis(rng.random_range(0..100));
-        let (datanode, server) = (rng.random_range(0..DATANODES), rng.random_range(0..SERVERS));
+        let (datanode, server) = (rng.random_range(0..datanodes), rng.random_range(0..SERVERS));
         match rng.random_range(0..200) {
             0..70 => cluster.heartbeat(datanode, server, rng.random_bool(0.9)),
             70..150 if is_slow[datanode] => {}
             70..130 => cluster.report(datanode, server),
             130..150 => cluster.work(datanode, rng.random_bool(0.8)),
             150..191 => cluster.step(server),
-            191..195 => client(&mut cluster, rng),
+            191..195 => client(cluster, rng),
             195 => is_slow[datanode] = rng.random_bool(0.3),
-            _ => fault(&mut cluster, datanode, server, rng),
+            _ => fault(cluster, datanode, server, rng),
         }
     }
-    heal(&mut cluster);
-    check_health(&cluster);
 }
 
 pub fn client(cluster: &mut Cluster, rng: &mut StdRng) {
@@ -119,7 +125,7 @@ pub fn fault(cluster: &mut Cluster, number: usize, server: usize, rng: &mut StdR
 }
 
 pub fn heal(cluster: &mut Cluster) {
-    for number in 0..DATANODES {
+    for number in 0..cluster.datanodes.len() {
         cluster.datanodes[number].is_down = false;
         cluster.configure(number, |host| host.service = Service::InService);
     }

@@ -9,6 +9,7 @@ mod cluster;
 mod datanode;
 mod deleted;
 mod faults;
+mod groups;
 mod move_in;
 mod move_out;
 mod open_files;

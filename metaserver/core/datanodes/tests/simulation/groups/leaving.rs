@@ -1,0 +1,76 @@
+//! Decommissioning and maintenance.
+
+use metafs_datanodes::AdminState::{
+    Decommissioned, Decommissioning, EnteringMaintenance, InMaintenance,
+};
+use metafs_datanodes::ReplicaState;
+use metafs_namespace::settings::Service;
+
+use super::model::{FULL, internal, with_group};
+use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::datanode::{Datanode, replica};
+use crate::scenarios::admin_state;
+
+#[test]
+fn a_decommission_waits_until_each_of_its_indices_has_another_datanode() {
+    let (mut cluster, id) = with_group(5);
+    cluster.double(id, 0, 3);
+    cluster.set_service(&[3], Service::Decommission);
+    cluster.run(40);
+    assert_eq!((admin_state(&cluster, 3), cluster.commands), (Decommissioning, 0));
+    cluster.datanodes.push(Datanode::new(5, 0));
+    cluster.run(15);
+    assert_eq!((admin_state(&cluster, 3), cluster.holders(id + 3)), (Decommissioned, vec![3, 5]));
+}
+
+#[test]
+fn a_decommission_saves_what_is_left_of_a_missing_group() {
+    let (mut cluster, id) = with_group(6);
+    (0..3).for_each(|at| cluster.datanodes[at].kill());
+    cluster.run(DEAD_AFTER + 1);
+    cluster.set_service(&[3], Service::Decommission);
+    cluster.run(10);
+    assert_eq!((admin_state(&cluster, 3), cluster.holders(id + 3)), (Decommissioned, vec![3, 5]));
+}
+
+#[test]
+fn maintenance_copies_only_to_keep_a_spare_index() {
+    let (mut cluster, _) = with_group(7);
+    for (datanode, copies) in [(0, 0), (1, 1)] {
+        cluster.set_service(&[datanode], Service::Maintenance);
+        cluster.run(10);
+        assert_eq!((admin_state(&cluster, datanode), cluster.commands), (InMaintenance, copies));
+        assert_eq!(cluster.status().under_replicated, 0);
+    }
+}
+
+#[test]
+fn maintenance_waits_if_the_group_would_be_unreadable() {
+    let (mut cluster, _) = with_group(5);
+    for (datanode, state) in [(0, InMaintenance), (1, InMaintenance), (2, EnteringMaintenance)] {
+        cluster.set_service(&[datanode], Service::Maintenance);
+        cluster.run(5);
+        assert_eq!(admin_state(&cluster, datanode), state);
+    }
+}
+
+#[test]
+fn an_open_group_holds_up_a_decommission_and_the_maintenance_that_would_fail_its_writer() {
+    let mut cluster = Cluster::new(8);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    let group = cluster.stored(id).unwrap().block.block;
+    let places = Vec::from_iter((0..5_u8).zip(0..5_usize));
+    for &(index, at) in &places {
+        cluster.datanodes[at].store(replica(internal(group, index), ReplicaState::BeingWritten));
+    }
+    cluster.set_service(&[0], Service::Decommission);
+    cluster.set_service(&[1], Service::Maintenance);
+    cluster.run(5);
+    assert_eq!([0, 1].map(|at| admin_state(&cluster, at)), [Decommissioning, InMaintenance]);
+    cluster.set_service(&[2], Service::Maintenance);
+    cluster.run(5);
+    assert_eq!((admin_state(&cluster, 2), cluster.commands), (EnteringMaintenance, 0));
+    cluster.finish_group(id, FULL, &places);
+    cluster.run(15);
+    assert_eq!([0, 2].map(|at| admin_state(&cluster, at)), [Decommissioned, InMaintenance]);
+}
