@@ -5,8 +5,10 @@ use std::ops::Range;
 
 use bytes::Bytes;
 use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
+use metafs_hadoop_client::group_digest::GroupDigest;
 use metafs_hadoop_proto::hdfs::ChecksumProto;
 use metafs_namespace::block_backup::{Piece, PieceList};
+use metafs_namespace::striping::Striping;
 
 use crate::finder::{Finder, Found};
 use crate::reader::{Object, ObjectError, ObjectReader};
@@ -71,6 +73,27 @@ impl Contents {
         let (mut digest, mut reader) = (BlockDigest::new(stored.kind), self.read(0..length));
         while let Some(bytes) = reader.next().await? {
             digest.update(&bytes);
+        }
+        Ok(digest.finish())
+    }
+
+    /// Likewise for the first `length` bytes of a group's data.
+    pub async fn group_sums(
+        mut self,
+        striping: Striping,
+        length: u64,
+    ) -> Result<BlockSums, ObjectError> {
+        let (stored, whole) = (self.first_sums().await?, self.list().valid);
+        if length >= whole {
+            return Ok(stored);
+        }
+        let mut digest = GroupDigest::new(stored.kind, striping.data, striping.cell, length);
+        for (index, Range { start, .. }) in (0..).zip(striping.object_ranges(whole)) {
+            let mut reader = self.read(start..start + striping.internal_length(length, index));
+            while let Some(bytes) = reader.next().await? {
+                digest.update(&bytes);
+            }
+            self = reader.contents;
         }
         Ok(digest.finish())
     }

@@ -10,6 +10,7 @@ use bytes::{Buf as _, BufMut as _, Bytes};
 use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_hadoop_proto::hdfs::ChecksumProto;
 use metafs_namespace::block_backup::Piece;
+use metafs_namespace::striping::block_number;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Bytes of a piece in each frame but its last.
@@ -46,7 +47,11 @@ impl Layout {
 
     /// The start of the names of all pieces of a block.
     pub fn prefix(block: u64) -> String {
-        format!("{:02x}/{block}-", block % 256)
+        format!("{:02x}/{block}-", Self::directory(block))
+    }
+
+    pub fn directory(block: u64) -> u8 {
+        block_number(block) as u8
     }
 
     /// Returns the piece that an entry of a listing has, unless its name or its size is wrong.

@@ -48,7 +48,7 @@ impl ObjectServer {
     fn doubt(&self, id: u64, error: &ObjectError, limit: usize) {
         let mut doubted = self.doubted.lock();
         if doubted.len() < limit && doubted.insert(id) {
-            tracing::warn!(block = id, ?error, "cannot read the object of a block");
+            tracing::warn!(block = id.cast_signed(), ?error, "cannot read the object of a block");
         }
     }
 
@@ -73,9 +73,12 @@ impl BlockStore for ObjectServer {
         };
         let (found, server) =
             (self.clone().find(eras, Lookup::of(block, false)), Some(self.clone()));
+        let mut blocks = (0..).map_while(|index| block.object_range(index));
+        let origin = blocks.find(|own| own.contains(&range.start)).map_or(0, |own| own.start);
         let pieces = found.map_ok(move |contents| {
             let reader = contents.read(range);
-            stream::try_unfold(Chunks { reader, rest: Bytes::new(), error: None, id, server }, next)
+            let chunks = Chunks { reader, origin, rest: Bytes::new(), error: None, id, server };
+            stream::try_unfold(chunks, next)
         });
         Box::pin(pieces.try_flatten_stream().map_err(move |error| this.explain(id, error)))
     }
@@ -87,8 +90,13 @@ impl BlockStore for ObjectServer {
         length: u64,
     ) -> BoxFuture<'static, io::Result<BlockSums>> {
         let (this, id) = (self.clone(), block.block.id);
-        let sums =
-            self.clone().find(eras, Lookup::of(block, false)).and_then(move |own| own.sums(length));
+        let (found, striping) = (self.clone().find(eras, Lookup::of(block, false)), block.striping);
+        let sums = found.and_then(move |contents| async move {
+            match striping {
+                Some(striping) => contents.group_sums(striping, length).await,
+                None => contents.sums(length).await,
+            }
+        });
         Box::pin(sums.map_err(move |error| this.explain(id, error)))
     }
 }
@@ -96,6 +104,8 @@ impl BlockStore for ObjectServer {
 /// Lets the bytes for a client end with whole chunks. The objects of appends start within one.
 struct Chunks {
     reader: ContentReader,
+    /// Where the first chunk starts. Each data block of a group has its own chunks.
+    origin: u64,
     /// The beginning of a chunk.
     rest: Bytes,
     /// It follows the last bytes that could be read.
@@ -122,7 +132,8 @@ impl Chunks {
                 server.doubt(self.id, &ObjectError::Absent, MAX_DOUBTS);
             }
             let unread = self.reader.rest();
-            let begun = if unread.is_empty() { 0 } else { unread.start as usize % BYTES_PER_CRC };
+            let position = (unread.start - self.origin) as usize;
+            let begun = if unread.is_empty() { 0 } else { position % BYTES_PER_CRC };
             self.rest = bytes.split_off(bytes.len().saturating_sub(begun));
             if !bytes.is_empty() {
                 return Ok(Some(bytes));

@@ -11,6 +11,7 @@ use metafs_frontend::block_store::BlockStore as _;
 use metafs_frontend::catalog::{Catalog, Entry, Question, Recency};
 use metafs_frontend::replicas::BlockAccess;
 use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
+use metafs_hadoop_client::group_digest::GroupDigest;
 use metafs_hadoop_client::transfer::framing::CHECKSUM;
 use metafs_namespace::FsError;
 use metafs_namespace::block_backup::{Era, Eras, Lookup, Mark, Piece, PieceList};
@@ -18,6 +19,7 @@ use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::settings::{
     BackupMode, BackupSettings, BlockBackupSettings, BlockPlace, DirectoryLocation, Location,
 };
+use metafs_namespace::striping::{GroupId, Striping};
 use metafs_types::block_jobs::{Job, JobResult, Sight, Task, WorkRequest};
 use tempfile::TempDir;
 use xxhash_rust::xxh3::xxh3_64;
@@ -276,6 +278,27 @@ async fn a_worker_that_sees_less_than_the_leader_refuses_to_work() {
     assert!(new.compare(&store.eras, Sight::Store).await.unwrap_err().contains("cannot read"));
     // An outage is the store's problem.
     assert_eq!(new.compare(&store.eras, Sight::Nothing).await, Ok(()));
+}
+
+#[tokio::test]
+async fn a_group_is_read_in_the_chunks_of_its_data_blocks_and_only_from_its_exact_object() {
+    let (store, id, length) = (Store::new(), GroupId::numbered(0x123).get(), 3 * FRAME + 100);
+    let striping = Striping { policy: 64, data: 2, parity: 1, cell: 1024 };
+    let row = FileBlock { striping: Some(striping), ..store.put(id, length).await };
+    assert!(store.path(&format!("23/{id}-7-{length}")).exists());
+    let (object, second) = (content(length), row.object_range(1).unwrap());
+    let start = second.start as usize;
+    let read = store.server.read(store.eras.clone(), &row, second);
+    let pieces = read.try_collect::<Vec<_>>().await.unwrap();
+    assert!(pieces.len() > 1 && pieces.iter().all(|piece| piece.len().is_multiple_of(512)));
+    assert!(pieces.concat() == object[start..]);
+
+    let mut digest = GroupDigest::new(CHECKSUM, 2, 1024, 2050);
+    digest.update(&[&object[..1026], &object[start..start + 1024]].concat());
+    assert_eq!(store.sums(&row, 2050).await, Some(digest.finish()));
+
+    assert!(store.check(FileBlock { mark: None, ..row.clone() }).await.is_ok());
+    assert_eq!(store.check(row.part(2048)).await, Err(ObjectError::Absent));
 }
 
 /// A worker's entry, and the block as the leader has it.

@@ -1,5 +1,7 @@
 //! Does the jobs of the leader: uploads replicas, loads them back, and checks objects.
 
+mod groups;
+
 use std::io;
 use std::sync::Arc;
 
@@ -9,13 +11,13 @@ use futures::{StreamExt as _, stream};
 use metafs_backup::{StoreError, StoreErrorKind};
 use metafs_frontend::catalog::{Catalog, Entry, Recency};
 use metafs_frontend::replicas::step_at;
-use metafs_hadoop_client::block_digest::BlockDigest;
+use metafs_hadoop_client::block_digest::{BlockDigest, BlockSums};
 use metafs_hadoop_client::token::Mode;
 use metafs_hadoop_client::transfer::{BlockReader, Link, ReadError, ReplicaSender};
 use metafs_hadoop_proto::hdfs::ChecksumProto;
 use metafs_namespace::FsError;
 use metafs_namespace::block_backup::{Eras, Lookup, PieceList};
-use metafs_namespace::blocks::{FileBlock, Target};
+use metafs_namespace::blocks::{Block, FileBlock, Target};
 use metafs_types::block_catalog::{DatanodeAddress, Question};
 use metafs_types::block_jobs::{Job, JobResult, Task, WorkRequest};
 
@@ -104,7 +106,7 @@ impl Worker {
         let datanode = match &job.task {
             Task::Upload { source, .. } => source.clone(),
             Task::Load(target) => Some(target.clone()),
-            Task::Check => None,
+            Task::Check | Task::UploadGroup { .. } | Task::LoadGroup(_) => None,
         };
         let entry =
             catalog.look_up(Question { block: job.block.id, datanode }, Recency::Any).await?;
@@ -119,6 +121,12 @@ async fn step<T>(
     work: impl Future<Output = io::Result<T>>,
 ) -> Result<T, String> {
     step_at(&at.host_name, work).await
+}
+
+/// `entry` answers a question that has named the `target`.
+fn locate(entry: &Entry, target: &Target) -> Result<DatanodeAddress, Stop> {
+    let found = entry.datanode.clone();
+    Ok(found.ok_or_else(|| format!("{} has not registered with a server", target.datanode))?)
 }
 
 enum Source {
@@ -160,16 +168,23 @@ impl Work<'_> {
         let has_bytes = |row: &FileBlock| {
             row.extent() >= wanted.length || row.recovery.is_some_and(|own| own.stamp.is_none())
         };
+        let is_same = |row: &FileBlock| row.block == self.job.block;
         let list = match &self.job.task {
             Task::Check => self.check_at_home().await?,
-            Task::Load(target) if row.is_some_and(|row| row.block == self.job.block) => {
-                return self.load(&self.locate(target)?).await;
+            Task::Load(target) if row.is_some_and(is_same) => {
+                return self.load(&locate(&self.entry, target)?, self.job.block, 0).await;
+            }
+            Task::LoadGroup(targets) if row.is_some_and(is_same) => {
+                return self.load_group(targets).await;
+            }
+            Task::UploadGroup { era, sources } if row.is_none_or(is_same) => {
+                self.upload_group(*era, sources).await?
             }
             Task::Upload { era, source: Some(replica) } if row.is_none_or(has_bytes) => {
                 self.upload(*era, replica).await?
             }
             Task::Upload { era, source: None } => self.copy(*era, wanted.length).await?,
-            Task::Load(_) | Task::Upload { .. } => return Ok(JobResult::Outdated),
+            _ => return Ok(JobResult::Outdated),
         };
         Ok(self.job.stored(list))
     }
@@ -213,14 +228,9 @@ impl Work<'_> {
         Ok(self.row(&entry)?.cloned())
     }
 
-    fn locate(&self, target: &Target) -> Result<DatanodeAddress, Stop> {
-        let found = self.entry.datanode.clone();
-        Ok(found.ok_or_else(|| format!("{} has not registered with a server", target.datanode))?)
-    }
-
-    async fn connect(&self, to: &DatanodeAddress, mode: Mode) -> io::Result<Link> {
+    async fn connect(&self, to: &DatanodeAddress, block: Block, mode: Mode) -> io::Result<Link> {
         let access = self.catalog.access().map_err(io::Error::other)?;
-        access.connect_at("metafs", &self.entry.pool, self.job.block, (to.ip, to.port), mode).await
+        access.connect_at("metafs", &self.entry.pool, block, (to.ip, to.port), mode).await
     }
 
     async fn find(&self, eras: &Eras, lookup: Lookup) -> Result<Contents, ObjectError> {
@@ -243,9 +253,9 @@ impl Work<'_> {
     }
 
     async fn upload(&self, era: u32, replica: &Target) -> Result<PieceList, Stop> {
-        let (shelf, from) = (self.shelf(era)?, self.locate(replica)?);
+        let (shelf, from) = (self.shelf(era)?, locate(&self.entry, replica)?);
         let piece = self.lookup.wanted.piece(self.job.start);
-        let link = step(&from, self.connect(&from, Mode::Read)).await?;
+        let link = step(&from, self.connect(&from, self.job.block, Mode::Read)).await?;
         let reader = step(&from, BlockReader::open(link, piece.start..piece.end)).await?;
         let (kind, source) = (reader.checksum(), Source::Replica(Box::new((from, reader))));
         let written = self.write(ObjectWriter::new(shelf, piece), source, kind).await;
@@ -266,34 +276,56 @@ impl Work<'_> {
         let (contents, kind) = self.open_objects(least).await?;
         let piece = self.lookup.copy_of(contents.list());
         let source = Source::Objects(Box::new(contents.read(0..piece.end)));
-        self.write(ObjectWriter::new(shelf, piece), source, kind).await?;
+        let writer = ObjectWriter::new(shelf, piece);
+        match self.job.striping {
+            Some(_) => self.copy_group(writer, source, kind).await?,
+            None => self.write(writer, source, kind).await?,
+        }
         Ok(PieceList::of(era, piece))
     }
 
     async fn write(
         &self,
         mut writer: ObjectWriter,
-        mut source: Source,
+        source: Source,
         kind: ChecksumProto,
     ) -> Result<(), Stop> {
         let mut digest = BlockDigest::new(kind);
+        self.transfer(source, &mut writer, &mut |bytes| digest.update(bytes)).await?;
+        self.publish(writer, digest.finish()).await
+    }
+
+    async fn transfer(
+        &self,
+        mut source: Source,
+        writer: &mut ObjectWriter,
+        digest: &mut (dyn FnMut(&[u8]) + Send),
+    ) -> Result<(), Stop> {
         while let Some(bytes) = source.next().await? {
             self.worker.pacer.pass(bytes.len()).await;
-            digest.update(&bytes);
+            digest(&bytes);
             writer.write(&bytes).await?;
         }
-        drop(source);
+        Ok(())
+    }
+
+    async fn publish(&self, writer: ObjectWriter, sums: BlockSums) -> Result<(), Stop> {
         // After a truncation and an append, a DataNode serves other bytes under the old stamp. So
         // the bytes are those of the line only if that is still current after the last of them.
         self.current_row().await?;
-        Ok(writer.publish(&digest.finish()).await?)
+        Ok(writer.publish(&sums).await?)
     }
 
-    async fn load(&self, to: &DatanodeAddress) -> Result<JobResult, Stop> {
-        let block = self.job.block;
-        let (contents, kind) = self.open_objects(block.length).await?;
-        let mut source = contents.read(0..block.length);
-        let link = step(to, self.connect(to, Mode::Write)).await?;
+    /// Writes a replica of `block` with the stored bytes from `start` on.
+    async fn load(
+        &self,
+        to: &DatanodeAddress,
+        block: Block,
+        start: u64,
+    ) -> Result<JobResult, Stop> {
+        let (contents, kind) = self.open_objects(self.job.block.length).await?;
+        let mut source = contents.read(start..start + block.length);
+        let link = step(to, self.connect(to, block, Mode::Write)).await?;
         let mut sender =
             step(to, ReplicaSender::open(link, &to.storage, to.storage_type, kind)).await?;
         let mut digest = BlockDigest::new(kind);
@@ -303,7 +335,7 @@ impl Work<'_> {
         }
         step(to, sender.finish()).await?;
         let confirm = async {
-            let link = self.connect(to, Mode::Read).await?;
+            let link = self.connect(to, block, Mode::Read).await?;
             match link.checksum().await?.block_checksum == digest.finish().md5 {
                 true => Ok(JobResult::Loaded),
                 false => Err(io::Error::other(format!("it has not stored {block}"))),

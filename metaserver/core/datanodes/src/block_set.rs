@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use metafs_types::striping::row_id;
+use metafs_types::striping::{block_number, row_id};
 
 use crate::row::FIRST_GROUP;
 
@@ -132,11 +132,14 @@ pub(crate) struct BlockQueue {
 }
 
 impl BlockQueue {
-    /// Removes the next block. Those up to the id `preferred` take their turns before all others.
+    /// Removes the next block. Those up to the number `preferred` take their turns before all others.
     pub fn take_one(&mut self, preferred: Option<u64>) -> Option<u64> {
-        let has_from = |first, last| self.blocks.from(first).next().is_some_and(|id| id <= last);
-        if preferred.is_some_and(|last| has_from(0, last) && !has_from(self.next, last)) {
-            self.next = 0;
+        if let Some(last) = preferred {
+            let first =
+                |start| self.blocks.from(start).next().filter(|id| block_number(*id) <= last);
+            let found =
+                [self.next, self.next.max(FIRST_GROUP), 0, FIRST_GROUP].into_iter().find_map(first);
+            self.next = found.unwrap_or(self.next);
         }
         self.take(1).pop()
     }
@@ -157,6 +160,7 @@ impl BlockQueue {
 mod tests {
     use std::collections::BTreeSet;
 
+    use metafs_types::striping::GroupId;
     use proptest::prelude::*;
 
     use super::*;
@@ -178,6 +182,9 @@ mod tests {
         assert_eq!(queue.take_one(Some(2)), Some(1));
         queue.blocks.insert(1);
         assert_eq!([(); 3].map(|()| queue.take_one(Some(2))), [2, 1, 300].map(Some));
+        let [early, late] = [3, 302].map(|number| GroupId::numbered(number).get());
+        queue.blocks.extend([1, 301, early, late]);
+        assert_eq!([(); 4].map(|()| queue.take_one(Some(3))), [early, 1, 301, late].map(Some));
     }
 
     proptest! {

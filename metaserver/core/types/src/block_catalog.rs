@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use metafs_namespace::block_backup::{Era, Line, Mark};
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::settings::BackupSettings;
+use metafs_namespace::striping::Striping;
 use serde::{Deserialize, Serialize};
 
 /// Limit of the questions in a request.
@@ -66,6 +67,9 @@ pub struct Answer {
     /// Likewise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub line: Option<Box<Line>>,
+    /// Likewise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub striping: Option<Striping>,
     /// `None`: the question names no DataNode that has registered.
     pub datanode: Option<DatanodeAddress>,
 }

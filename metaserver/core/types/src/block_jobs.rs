@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use metafs_namespace::block_backup::{Lookup, Mark, PieceList};
 use metafs_namespace::blocks::{Block, FileBlock, Target};
+use metafs_namespace::striping::{GroupId, Striping};
 use serde::{Deserialize, Serialize};
 
 use crate::Problem;
@@ -26,12 +27,36 @@ pub struct Job {
     /// The block was removed while it had this line, and a complete time needs its upload.
     #[serde(default)]
     pub is_removed: bool,
+    /// Set for a group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub striping: Option<Striping>,
 }
 
 impl Job {
     /// A job as format 5 has them: for a whole block, which is one object.
     pub fn whole(row: &FileBlock, task: Task) -> Self {
-        Self { block: row.block, mark: row.mark, task, lookup: None, start: 0, is_removed: false }
+        let FileBlock { block, mark, striping, .. } = *row;
+        Self { block, mark, task, lookup: None, start: 0, is_removed: false, striping }
+    }
+
+    /// The version of an internal block. `None`: the job is not for a group.
+    pub fn internal(&self, index: u8) -> Option<Block> {
+        let id = GroupId::of(self.block.id)?.internal(index).get();
+        let length = self.striping?.internal_length(self.block.length, index);
+        Some(Block { id, length, ..self.block })
+    }
+
+    /// The replica that a result calls corrupt.
+    pub fn corrupt_replica(&self, result: &JobResult) -> Option<(&Target, Block)> {
+        match (&self.task, result) {
+            (Task::Upload { source: Some(from), .. }, JobResult::CorruptReplica) => {
+                Some((from, self.block))
+            }
+            (Task::UploadGroup { sources, .. }, JobResult::CorruptIndex(index)) => {
+                sources.get(usize::from(*index)).zip(self.internal(*index))
+            }
+            _ => None,
+        }
     }
 
     /// The bytes that the job is about, and how they are found.
@@ -75,6 +100,22 @@ pub enum Task {
     Load(Target),
     /// Looks for the objects, and reads all of them.
     Check,
+    /// Writes the object of a group from its replicas.
+    UploadGroup {
+        /// The number of its era.
+        era: u32,
+        /// By index, for each data block that is not empty.
+        sources: Vec<Target>,
+    },
+    /// Writes the data blocks with these indices from the object of a group.
+    LoadGroup(Vec<(u8, Target)>),
+}
+
+impl Task {
+    /// Whether it is an upload from DataNodes.
+    pub fn reads_replicas(&self) -> bool {
+        matches!(self, Self::Upload { source: Some(_), .. } | Self::UploadGroup { .. })
+    }
 }
 
 /// How a [`Job`] has ended.
@@ -90,6 +131,8 @@ pub enum JobResult {
     Absent,
     /// The bytes of the source replica do not match their checksums.
     CorruptReplica,
+    /// Likewise for the source of this index of a group.
+    CorruptIndex(u8),
     /// The block or the settings have changed since the job was made.
     Outdated,
     /// The store has failed, with this message.

@@ -65,6 +65,13 @@ impl BlockDigest {
         self.digest(self.rest.len() - self.rest.len() % chunk_size(&self.kind));
     }
 
+    /// Returns the CRC of the bytes since the last call.
+    pub(crate) fn take_crc(&mut self) -> u32 {
+        let crc = self.crc.finalize() as u32;
+        self.crc.reset();
+        crc
+    }
+
     fn digest(&mut self, bytes: usize) {
         let mut crcs = Vec::new();
         append_crcs(&self.kind, &self.rest[..bytes], &mut crcs);

@@ -77,7 +77,7 @@ impl FileChecksum {
     }
 }
 
-fn file_md5(mut digests: Vec<u8>) -> [u8; 16] {
+pub(crate) fn file_md5(mut digests: Vec<u8>) -> [u8; 16] {
     // Hadoop digests the whole array of its buffer, which starts with 32 bytes and doubles.
     digests.resize(digests.len().max(32).next_power_of_two(), 0);
     Md5::digest(&digests).into()

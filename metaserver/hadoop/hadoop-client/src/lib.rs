@@ -10,10 +10,12 @@
 //! - [`token`]: signs and verifies block tokens. Pure.
 //! - [`credentials`]: the names and passwords of a handshake. Pure.
 //! - [`checksum`] and [`block_digest`]: the checksums of chunks, blocks and files. Pure.
+//! - [`group_digest`]: the checksums of erasure-coded groups. Pure.
 
 pub mod block_digest;
 pub mod checksum;
 pub mod credentials;
+pub mod group_digest;
 pub mod http;
 pub mod rpc;
 #[cfg(test)]

@@ -14,6 +14,7 @@ use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_namespace::access::Access;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::striping::block_number;
 use metafs_namespace::{Action, Caller, ErrorKind, FsError};
 
 use crate::{Backend, CommittedView};
@@ -32,9 +33,10 @@ pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
 /// Reads the objects of blocks. It retries a store that fails for as long as clients wait.
 pub trait BlockStore: Send + Sync {
     /// Reads a range within the block. If the store lacks its end, the error follows the rest.
+    /// For a group, the range must be within one [`FileBlock::object_range`].
     fn read(&self, eras: Eras, block: &FileBlock, range: Range<u64>) -> Pieces;
 
-    /// Returns the checksums that a replica of the first `length` bytes would have.
+    /// Returns the checksums that a replica or a group of the first `length` bytes would have.
     fn sums(
         &self,
         eras: Eras,
@@ -54,6 +56,21 @@ fn open(backend: &dyn Backend) -> io::Result<(&dyn BlockStore, Eras)> {
 /// If the server cannot read its namespace.
 pub fn read(backend: &dyn Backend, block: &FileBlock, range: Range<u64>) -> io::Result<Pieces> {
     open(backend).map(|(store, eras)| store.read(eras, block, range))
+}
+
+/// Like [`read`], for a range within one data block of a group.
+///
+/// # Errors
+/// Also if the group has no such bytes.
+pub fn read_index(
+    backend: &dyn Backend,
+    group: &FileBlock,
+    index: u8,
+    range: Range<u64>,
+) -> io::Result<Pieces> {
+    let within = group.object_range(index).filter(|own| range.end <= own.end - own.start);
+    let start = within.ok_or_else(|| io::Error::other("the group has no such bytes"))?.start;
+    read(backend, group, start + range.start..start + range.end)
 }
 
 /// See [`BlockStore::sums`]. The caller has checked the permission.
@@ -77,6 +94,13 @@ pub fn workers(datanodes: &Datanodes, block: u64, own: SocketAddr, count: usize)
     }
     let first = (block % all.len() as u64) as usize;
     (0..count).map(|turn| location(all[(first + turn) % all.len()], turn / all.len())).collect()
+}
+
+/// Returns a worker for each data block of a group. Each has another UUID.
+pub fn group_workers(datanodes: &Datanodes, group: &FileBlock, own: SocketAddr) -> Vec<Location> {
+    let count = group.striping.map_or(0, |striping| striping.needed(group.block.length));
+    let all = workers(datanodes, block_number(group.block.id), own, count.into());
+    (0..count).zip(all).map(|(index, worker)| Location { index: Some(index), ..worker }).collect()
 }
 
 fn location(worker: SocketAddr, alias: usize) -> Location {
@@ -119,6 +143,10 @@ fn location(worker: SocketAddr, alias: usize) -> Location {
 /// # Errors
 /// If that takes too long. In a read-only cluster it returns at once.
 pub async fn await_replica(backend: &dyn Backend, last: &FileBlock) -> Result<(), FsError> {
+    if last.striping.is_some() {
+        // No writer continues or cuts a group.
+        return Ok(());
+    }
     let (datanodes, started, block) = (backend.datanodes(), Instant::now(), last.block);
     let is_tiering = backend.settings()?.tiers_blocks();
     let find = |view: &CommittedView<'_>| {

@@ -77,7 +77,8 @@ fn read(
             let block = view.block_by_id(question.block)?.map(|stored| stored.block);
             let (mark, line) =
                 block.as_ref().map_or((None, None), |own| (own.mark, own.line.clone()));
-            answers.push(Answer { block, mark, line, datanode });
+            let striping = block.as_ref().and_then(|own| own.striping);
+            answers.push(Answer { block, mark, line, striping, datanode });
         }
         Ok(CatalogReply {
             cluster,

@@ -53,8 +53,8 @@ impl WorkerMetrics {
     fn count(&self, request: &WorkRequest, results: &[JobResult]) {
         for (job, result) in request.jobs.iter().zip(results) {
             let task = match job.task {
-                Task::Upload { .. } => "upload",
-                Task::Load(_) => "load",
+                Task::Upload { .. } | Task::UploadGroup { .. } => "upload",
+                Task::Load(_) | Task::LoadGroup(_) => "load",
                 Task::Check => "check",
             };
             let result = match result {

@@ -189,10 +189,10 @@ impl Asker {
         *self.known.lock() =
             Known { cluster, access, audits, eras: eras.clone(), time, failure: None };
         self.servers.voters = reply.voters;
-        for ((_, sender), Answer { block, mark, line, datanode }) in
+        for ((_, sender), Answer { block, mark, line, striping, datanode }) in
             waiting.drain(..).zip(reply.answers)
         {
-            let block = block.map(|block| FileBlock { mark, line, ..block });
+            let block = block.map(|block| FileBlock { mark, line, striping, ..block });
             let (pool, eras, uploads) = (reply.pool.clone(), eras.clone(), reply.uploads);
             let entry = Entry { pool, eras, uploads, block, datanode };
             let _ = sender.send((reply.cluster.clone(), entry));

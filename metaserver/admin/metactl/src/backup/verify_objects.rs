@@ -83,8 +83,9 @@ pub fn damage(tally: &Tally) -> Vec<String> {
             LATEST => "the latest state, with its snapshots and deleted files,".to_owned(),
             until_ms => format!("the history before {}", moment::show(until_ms)),
         };
-        let mut names =
-            Vec::from_iter(lost.iter().take(MAX_NAMED).map(|(id, _)| format!("blk_{id}")));
+        let mut names = Vec::from_iter(
+            lost.iter().take(MAX_NAMED).map(|(id, _)| format!("blk_{}", id.cast_signed())),
+        );
         names.extend((lost.len() > MAX_NAMED).then(|| "...".to_owned()));
         let (blocks, names) = (counted(lost.len() as u64, "block"), names.join(", "));
         Some(format!(

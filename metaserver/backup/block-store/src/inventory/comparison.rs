@@ -107,7 +107,8 @@ impl Comparison {
             self.settle(CONCURRENCY - 1).await?;
         }
         let Some(list) = row.pieces() else { return Ok(()) };
-        let unknown = || StoreErrorKind::Rejected.error(format!("blk_{id} has an unknown era"));
+        let unknown =
+            || StoreErrorKind::Rejected.error(format!("{} has an unknown era", row.block));
         let era = self.eras[period].get(list.era).ok_or_else(unknown)?.name;
         self.newer.was_damaged |= list.damaged_from.is_some();
         if row.lost_from == Some(0) && list.damaged_from.is_some() {

@@ -32,7 +32,7 @@ impl Listing {
     }
 
     async fn advance(&mut self, id: u64) -> Result<(), StoreError> {
-        if self.block.replace(id).is_none_or(|last| last as u8 != id as u8) {
+        if self.block.replace(id).map(Layout::directory) != Some(Layout::directory(id)) {
             (self.rest, self.next) = (VecDeque::new(), Some(None));
         }
         self.pieces.clear();

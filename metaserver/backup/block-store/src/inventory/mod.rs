@@ -105,9 +105,9 @@ impl Inventory<'_> {
         while comparison.tally.lost.len() < MAX_LOST {
             let Some(marked) = marks.pop().map_err(failed)? else { break };
             let id = marked.row.block.id;
-            if is_first && id as u8 != directory {
+            if is_first && Layout::directory(id) != directory {
                 comparison.settle(0).await.map_err(InventoryError::Store)?;
-                directory = id as u8;
+                directory = Layout::directory(id);
                 (self.progress)(directory, &comparison.tally);
             }
             if marked.until_ms == LATEST && !self.with_latest {
@@ -128,7 +128,7 @@ impl Depth {
     /// `lots` is random.
     fn reads(self, id: u64, all: &Summary, lots: u64) -> bool {
         match self {
-            Self::Full { from } => id as u8 >= from,
+            Self::Full { from } => Layout::directory(id) >= from,
             Self::Sample { blocks, bytes } => {
                 let affordable = bytes / (all.bytes / all.marks.max(1)).max(1);
                 let lot = xxhash_rust::xxh3::xxh3_64_with_seed(&id.to_be_bytes(), lots);

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, FileBlock};
-use metafs_types::block_jobs::{Job, JobResult, Task};
+use metafs_types::block_jobs::{Job, JobResult};
 
 use super::Datanodes;
 use crate::job_board::{BackupReport, JobBoard, Lane};
@@ -70,15 +70,17 @@ impl Datanodes {
         self.state.read().leadership.iter().any(|own| own.board.has_searched(block.block.id))
     }
 
-    /// Whether clients get a block from the store, because no DataNode that answers has it. If the
+    /// Whether clients get a block from the store, as the DataNodes that answer lack it. If the
     /// store has only its beginning, they get that once no replica can be read at all.
     pub fn is_read_from_store(&self, block: &FileBlock, now: Instant) -> bool {
         let state = self.state.read();
-        let holders = || state.holders(block.block.id, now);
+        let holders = || state.row_holders(block.block.id, now);
         if block.is_being_written() {
             false
         } else if state.is_in_store(block) {
-            !holders().iter().any(|own| !own.standing.is_stale && objects::is_exact(block, own))
+            !objects::suffice(block, &holders(), |own| {
+                !own.standing.is_stale && objects::is_exact(block, own)
+            })
         } else {
             state.stored_length(block) > 0
                 && !state.awaits_reports(now)
@@ -91,7 +93,7 @@ impl Datanodes {
         let state = self.state.read();
         block.is_being_written()
             && (block.backed_up().is_some() || !state.awaits_reports(now))
-            && state.replicas_of(block.block.id).next().is_none()
+            && state.row_replicas(block.block.id).next().is_none()
             && !block
                 .pipeline
                 .iter()
@@ -198,11 +200,10 @@ impl Datanodes {
     }
 
     pub fn finish_job(&self, job: Job, result: JobResult, now: Instant) {
-        if let (Task::Upload { source: Some(from), .. }, JobResult::CorruptReplica) =
-            (&job.task, &result)
-            && self.mark_damaged(&from.datanode, &job.block, now)
+        if let Some((from, block)) = job.corrupt_replica(&result)
+            && self.mark_damaged(&from.datanode, &block, now)
         {
-            tracing::warn!(block = %job.block, datanode = from.datanode, "a replica is corrupt");
+            tracing::warn!(%block, datanode = from.datanode, "a replica is corrupt");
         }
         self.with_board(|board| board.finished.push((job, result)));
     }

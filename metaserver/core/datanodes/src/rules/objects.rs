@@ -2,7 +2,8 @@
 
 use metafs_namespace::blocks::FileBlock;
 
-use super::{Condition, Holder, Surplus, surplus};
+use super::groups::{Group, Indices};
+use super::{Condition, Holder, Surplus, part, surplus};
 use crate::ReplicaState;
 use crate::job_board::JobBoard;
 
@@ -40,9 +41,26 @@ pub(crate) fn stored_length(block: &FileBlock, board: Option<&JobBoard>) -> u64 
     }
 }
 
+/// Whether the replicas that `count` have all data: one of a block, or enough indices of a group.
+pub(crate) fn suffice(
+    block: &FileBlock,
+    holders: &[Holder],
+    counts: impl Fn(&Holder) -> bool,
+) -> bool {
+    match Group::of(block) {
+        None => holders.iter().any(counts),
+        // Its length is unknown, and a recovery keeps only full stripes.
+        Some(group) if block.is_growing() => {
+            let indices = holders.iter().filter(|own| counts(own)).map(Holder::index);
+            Indices::from_iter(indices).count() >= usize::from(group.striping.data)
+        }
+        Some(group) => group.indices(holders, |own, _| counts(own)).count() >= group.needed(),
+    }
+}
+
 /// Whether a replica has the bytes of this version. A newer one may have others.
 pub(crate) fn is_exact(block: &FileBlock, holder: &Holder) -> bool {
-    matches!(holder.condition(&block.block), Condition::Good | Condition::Finishing)
+    matches!(holder.condition(&part(block, holder)), Condition::Good | Condition::Finishing)
 }
 
 /// Whether only an object could give the block a replica that is of use.
@@ -54,12 +72,13 @@ pub(crate) fn lacks_replica(block: &FileBlock, holders: &[Holder]) -> bool {
     };
     !block.is_growing()
         && block.block.length > 0
-        && !holders.iter().any(|holder| holder.standing.is_live && is_of_use(holder))
+        && !suffice(block, holders, |holder| holder.standing.is_live && is_of_use(holder))
 }
 
 /// Whether a live DataNode has the bytes of a block, or can recover it.
 pub(crate) fn has_usable_replica(block: &FileBlock, holders: &[Holder]) -> bool {
-    holders.iter().filter(|own| own.standing.is_live).any(|own| match own.condition(&block.block) {
+    suffice(block, holders, |own| match own.condition(&part(block, own)) {
+        _ if !own.standing.is_live => false,
         Condition::Good | Condition::Finishing | Condition::Newer => true,
         Condition::Corrupt => block.is_being_written(),
         Condition::Outdated => false,
@@ -68,8 +87,8 @@ pub(crate) fn has_usable_replica(block: &FileBlock, holders: &[Holder]) -> bool 
 
 /// Whether a block with an accepted loss has a good replica or all its objects again.
 pub(crate) fn has_returned(block: &FileBlock, holders: &[Holder]) -> bool {
-    let is_good = |own: &Holder| own.standing.is_live && own.is_good(&block.block);
-    block.has_accepted_loss() && (block.backed_up().is_some() || holders.iter().any(is_good))
+    let is_good = |own: &Holder| own.standing.is_live && own.is_good(&part(block, own));
+    block.has_accepted_loss() && (block.backed_up().is_some() || suffice(block, holders, is_good))
 }
 
 /// Whether a block still lacks bytes, and a person has accepted the loss of all of these.

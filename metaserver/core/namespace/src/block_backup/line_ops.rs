@@ -126,7 +126,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     pub(super) fn set_pieces(&mut self, of: Prefix, list: &PieceList) -> Result<(), RowsError> {
         self.edit_block(of.block, |row| {
             let is_late = row.mark.is_some_and(|mark| mark.valid > list.valid);
-            if row.line_stamp() != of.line || is_late {
+            if row.line_stamp() != of.line || is_late || !row.can_use(list) {
                 return;
             }
             if row.is_growing() {
@@ -143,7 +143,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let through = self.restore_state()?.map_or(0, |restore| restore.flushed_through);
         lengths.iter().try_for_each(|flushed| {
             self.edit_block(flushed.block, |row| {
-                let may_grow = row.is_open() && !row.ends_at_flushed(through);
+                let may_grow =
+                    row.is_open() && row.striping.is_none() && !row.ends_at_flushed(through);
                 if may_grow && row.line_stamp() == flushed.line && flushed.length > row.extent() {
                     row.edit_line(|line| line.flushed = flushed.length);
                 }

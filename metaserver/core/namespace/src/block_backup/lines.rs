@@ -174,7 +174,8 @@ impl FileBlock {
     #[must_use]
     pub fn part(&self, length: u64) -> Self {
         let block = Block { length, ..self.block };
-        let mut part = Self { line: self.line.clone(), ..Self::committed(block) };
+        let mut part =
+            Self { line: self.line.clone(), striping: self.striping, ..Self::committed(block) };
         part.edit_line(|line| line.flushed = 0);
         part.set_pieces(self.pieces().map(|list| PieceList {
             damaged_from: list.damaged_from.filter(|from| *from < length),
@@ -186,7 +187,7 @@ impl FileBlock {
     /// Replaces the mark. It keeps only the bytes that the block has.
     pub fn set_pieces(&mut self, list: Option<PieceList>) {
         let (own, known) = (self.prefix(), self.block.length.max(self.flushed()));
-        let list = list.map(|list| list.cut(known));
+        let list = list.filter(|list| self.can_use(list)).map(|list| list.cut(known));
         self.mark = list.as_ref().map(PieceList::mark);
         self.edit_line(|line| {
             line.origin.iter_mut().for_each(|origin| origin.length = origin.length.min(known));

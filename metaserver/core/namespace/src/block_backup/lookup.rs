@@ -20,7 +20,7 @@ pub struct Lookup {
     pub marked: Option<PieceList>,
     /// No other objects stand in for a [`Self::trusted`] mark, so none can hide its damage.
     pub is_strict: bool,
-    /// False for the jobs of format 5, which take only an object with exactly the block's length.
+    /// False for groups and the jobs of format 5. They take only an object with exactly their length.
     pub may_list: bool,
     origin: Option<Prefix>,
     is_suspect: bool,
@@ -31,7 +31,8 @@ impl Lookup {
     pub fn of(block: &FileBlock, is_strict: bool) -> Self {
         let (wanted, marked, is_suspect) = (block.prefix(), block.pieces(), block.is_suspect());
         let origin = block.line.as_ref().and_then(|line| line.origin);
-        Self { wanted, limit: wanted.length, marked, is_strict, may_list: true, origin, is_suspect }
+        let may_list = block.striping.is_none();
+        Self { wanted, limit: wanted.length, marked, is_strict, may_list, origin, is_suspect }
     }
 
     /// Looks for exactly so many bytes instead.

@@ -3,6 +3,7 @@
 //! An object contains a [`Piece`] of a block, and is in an [`Era`]. The block's row then gets a
 //! [`Mark`]. docs/internals/block-backup.md explains the rules.
 
+mod groups;
 mod homes;
 mod line_ops;
 mod lines;

@@ -89,12 +89,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
 impl<R: Rows + ?Sized> View<'_, R> {
     /// Lists the blocks whose DataNodes may have flushed bytes that their rows do not record.
+    /// A group has no flush.
     ///
     /// # Errors
     /// If rows cannot be read.
     pub fn blocks_to_measure(&self) -> Result<Vec<FileBlock>, RowsError> {
         let (mut open, through) = (self.open_blocks()?, self.flushed_through()?);
-        open.retain(|block| !block.ends_at_flushed(through));
+        open.retain(|block| block.striping.is_none() && !block.ends_at_flushed(through));
         Ok(open)
     }
 

@@ -17,6 +17,7 @@ pub const VERSION: [u8; 2] = 28_u16.to_be_bytes();
 pub const WRITE_BLOCK: u8 = 80;
 pub const READ_BLOCK: u8 = 81;
 pub const BLOCK_CHECKSUM: u8 = 85;
+pub const BLOCK_GROUP_CHECKSUM: u8 = 90;
 
 /// Maximum number of bytes of data in a packet.
 pub const PACKET_DATA: usize = 32 << 10;

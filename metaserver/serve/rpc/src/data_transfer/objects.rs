@@ -1,15 +1,17 @@
-//! Answers READ_BLOCK and BLOCK_CHECKSUM from the object of a block, as a worker.
+//! Answers reads and requests for checksums from the object of a block or a group, as a worker.
 
 use futures::TryStreamExt as _;
 use metafs_frontend::catalog::{Entry, Question, Recency};
 use metafs_hadoop_client::transfer::packet;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::striping::InternalId;
 use metafs_ports::MemoryReservation;
 
 use super::reads::{ReadError, Responder, audit_failure, whole_chunks};
 use crate::proto::hdfs::{
-    BaseHeaderProto, ExtendedBlockProto, OpBlockChecksumProto, OpReadBlockProto,
+    BaseHeaderProto, ExtendedBlockProto, OpBlockChecksumProto, OpBlockGroupChecksumProto,
+    OpReadBlockProto,
 };
 
 /// Memory that a reader needs. The store has its own limit for reading further ahead.
@@ -18,12 +20,18 @@ const MEMORY: usize = 1 << 20;
 impl Responder<'_> {
     pub(super) async fn read_object(&mut self, request: OpReadBlockProto) -> Result<(), ReadError> {
         let end = request.offset.saturating_add(request.len);
+        let internal = InternalId::of(request.header.base_header.block.block_id);
         let (eras, block, _memory) = self.find_object(request.header.base_header, end).await?;
-        let range = whole_chunks(request.offset, request.len, block.block.length as usize);
+        let within = match block.striping.and(internal) {
+            Some(id) => block.object_range(id.index()).ok_or(ReadError::NoObject)?,
+            None => 0..block.block.length,
+        };
+        let range = whole_chunks(request.offset, request.len, (within.end - within.start) as usize);
         let range = range.ok_or(ReadError::OutOfRange)?;
         let (mut offset, mut number) = (range.start as u64, 0);
         let store = self.service.store.ok_or(ReadError::NoObject)?;
-        let mut pieces = store.read(eras, &block, offset..range.end as u64);
+        let mut pieces =
+            store.read(eras, &block, within.start + offset..within.start + range.end as u64);
         // Only now can the client still be told the cause of a failure.
         let mut next = pieces.try_next().await.map_err(ReadError::Store)?;
         if request.len > 0 && next.iter().all(|first| offset + first.len() as u64 <= request.offset)
@@ -46,10 +54,28 @@ impl Responder<'_> {
     ) -> Result<(), ReadError> {
         let length = request.header.block.num_bytes();
         let (eras, block, _memory) = self.find_object(request.header, length).await?;
+        if block.striping.is_some() {
+            return Err(ReadError::InternalChecksum);
+        }
         let sums = self.service.store.ok_or(ReadError::NoObject)?.sums(eras, &block, length).await;
         let options = request.block_checksum_options.unwrap_or_default();
         self.send_checksum(sums.map_err(ReadError::Store)?.answer(block.block.length, options))
             .await
+    }
+
+    /// The row says how the group is striped, so the policy and the DataNodes of the request are unused.
+    pub(super) async fn sum_group(
+        &mut self,
+        request: OpBlockGroupChecksumProto,
+    ) -> Result<(), ReadError> {
+        let (id, length) = (request.header.block.block_id, request.requested_num_bytes);
+        let (eras, group, _memory) = self.find_object(request.header, length).await?;
+        let striping =
+            group.striping.filter(|_| id == group.block.id).ok_or(ReadError::NoObject)?;
+        let sums = self.service.store.ok_or(ReadError::NoObject)?.sums(eras, &group, length).await;
+        let options = request.block_checksum_options.unwrap_or_default();
+        let first = striping.internal_length(group.block.length, 0);
+        self.send_checksum(sums.map_err(ReadError::Store)?.answer(first, options)).await
     }
 
     /// Checks the token of a request, and returns the block if it has the bytes up to `end`.
@@ -103,7 +129,7 @@ fn stored_part(entry: &Entry, wanted: &ExtendedBlockProto, end: u64) -> Option<F
     }
     let (stored, needed) = (block.stored_length(), end.max(wanted.num_bytes()));
     // A file in a snapshot may end before an append, whose object may never have been made.
-    let length = match stored >= needed || block.is_growing() {
+    let length = match block.striping.is_none() && (stored >= needed || block.is_growing()) {
         true => stored.max(needed),
         false => block.block.length,
     };

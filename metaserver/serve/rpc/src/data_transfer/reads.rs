@@ -17,7 +17,7 @@ use metafs_hadoop_client::block_digest::BlockSums;
 use metafs_hadoop_client::checksum::{BYTES_PER_CRC, block_md5, crc32c};
 use metafs_hadoop_client::token::Grant;
 use metafs_hadoop_client::transfer::framing::{
-    self, BLOCK_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
+    self, BLOCK_CHECKSUM, BLOCK_GROUP_CHECKSUM, CHECKSUM, PACKET_DATA, READ_BLOCK, read_message,
 };
 use metafs_hadoop_client::transfer::{Protected, packet};
 use metafs_load::usage::Operation;
@@ -40,7 +40,8 @@ use super::token::Claim;
 use crate::proto::common::TokenProto;
 use crate::proto::hdfs::{
     BaseHeaderProto, BlockOpResponseProto, ClientReadStatusProto, OpBlockChecksumProto,
-    OpBlockChecksumResponseProto, OpReadBlockProto, ReadOpChecksumInfoProto, Status,
+    OpBlockChecksumResponseProto, OpBlockGroupChecksumProto, OpReadBlockProto,
+    ReadOpChecksumInfoProto, Status,
 };
 use crate::server::RpcServer;
 use crate::{Limits, RpcMetrics};
@@ -51,6 +52,7 @@ type Socket<'a> = Join<Chain<&'a [u8], ReadHalf<'a>>, WriteHalf<'a>>;
 enum Request {
     Read(OpReadBlockProto),
     Checksum(OpBlockChecksumProto),
+    GroupChecksum(Box<OpBlockGroupChecksumProto>),
     Other,
 }
 
@@ -70,6 +72,8 @@ pub(super) enum ReadError {
     Unavailable,
     #[error("The object store does not have these bytes of the block")]
     NoObject,
+    #[error("The object store has checksums of groups, but not of their internal blocks")]
+    InternalChecksum,
     #[error("{0}")]
     Store(io::Error),
     #[error(transparent)]
@@ -79,7 +83,7 @@ pub(super) enum ReadError {
 impl ReadError {
     fn status(&self) -> Status {
         match self {
-            Self::Unsupported => Status::ErrorUnsupported,
+            Self::Unsupported | Self::InternalChecksum => Status::ErrorUnsupported,
             // Hadoop's client then locates the block again, and continues with what it gets.
             Self::InvalidToken => Status::ErrorAccessToken,
             // It locates the file again too, but fails if the blocks have other ids.
@@ -220,6 +224,9 @@ async fn read_request(input: &mut (impl AsyncRead + Unpin)) -> io::Result<Reques
     Ok(match (version, input.read_u8().await?) {
         (framing::VERSION, READ_BLOCK) => Request::Read(read_message(input).await?),
         (framing::VERSION, BLOCK_CHECKSUM) => Request::Checksum(read_message(input).await?),
+        (framing::VERSION, BLOCK_GROUP_CHECKSUM) => {
+            Request::GroupChecksum(Box::new(read_message(input).await?))
+        }
         _ => Request::Other,
     })
 }
@@ -246,6 +253,7 @@ impl Responder<'_> {
         let token = match request {
             Request::Read(read) => read.header.base_header.token.as_ref(),
             Request::Checksum(checksum) => checksum.header.token.as_ref(),
+            Request::GroupChecksum(checksum) => checksum.header.token.as_ref(),
             Request::Other => None,
         };
         let user = token.and_then(|token| {
@@ -278,6 +286,9 @@ impl Responder<'_> {
                 }
                 Request::Checksum(request) if !is_inline(&request.header) => {
                     ("objectChecksum", Box::pin(self.sum_object(request)).await)
+                }
+                Request::GroupChecksum(request) => {
+                    ("objectChecksum", Box::pin(self.sum_group(*request)).await)
                 }
                 Request::Read(request) => ("readBlock", self.read(request).await),
                 Request::Checksum(request) => ("blockChecksum", self.checksum(request).await),

@@ -11,11 +11,12 @@ use std::hash::{BuildHasher as _, RandomState};
 
 use metafs_namespace::block_backup::Piece;
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::striping::block_number;
 
 #[derive(Default)]
 pub(super) struct MarkedObjects {
     key: RandomState,
-    /// By block id without its last byte: that byte, and a hash.
+    /// By block number without its last byte: that byte, and a hash.
     groups: BTreeMap<u64, Vec<(u8, [u8; 8])>>,
 }
 
@@ -27,7 +28,7 @@ impl MarkedObjects {
             && piece.block == block.block.id
         {
             let entry = self.entry(list.era, &piece);
-            let group = self.groups.entry(piece.block >> 8).or_default();
+            let group = self.groups.entry(block_number(piece.block) >> 8).or_default();
             if group.len() == group.capacity() {
                 group.reserve_exact(group.len().clamp(2, 32));
             }
@@ -37,13 +38,13 @@ impl MarkedObjects {
 
     /// Whether a block's mark consisted of this object of the era at this position.
     pub fn contains(&self, era: u32, piece: &Piece) -> bool {
-        let group = self.groups.get(&(piece.block >> 8));
+        let group = self.groups.get(&(block_number(piece.block) >> 8));
         group.is_some_and(|group| group.contains(&self.entry(era, piece)))
     }
 
     fn entry(&self, era: u32, piece: &Piece) -> (u8, [u8; 8]) {
         let hash = self.key.hash_one((era, piece.block, piece.line, piece.start, piece.end));
-        (piece.block as u8, hash.to_ne_bytes())
+        (block_number(piece.block) as u8, hash.to_ne_bytes())
     }
 }
 

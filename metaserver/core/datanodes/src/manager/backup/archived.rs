@@ -55,7 +55,10 @@ impl Archived {
                     self.repeated.insert(id);
                 }
                 if self.blocks.is_empty() {
-                    tracing::warn!(block = id, "the store has archived the object of a block");
+                    tracing::warn!(
+                        block = id.cast_signed(),
+                        "the store has archived the object of a block"
+                    );
                 }
                 self.since.get_or_insert(now);
                 self.blocks.insert(id);

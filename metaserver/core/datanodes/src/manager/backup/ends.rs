@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::striping::block_number;
 
 use super::Context;
 use crate::ReplicaState;
@@ -58,7 +59,7 @@ impl Context {
     ) -> Search {
         let has_left = || !self.is_enabled || self.eras.foreign().next().is_some();
         let may_never_end = is_archived || (has_failed && has_left());
-        let may_lose = block.block.id < self.restored_below
+        let may_lose = block_number(block.block.id) < self.restored_below
             || (block.extent() > 0 && self.depends_on_store(block, holders));
         let can_recover = block.recovery.is_some()
             && !self.is_restored

@@ -18,7 +18,11 @@ pub(super) struct Failures {
 impl Failures {
     pub fn insert(&mut self, id: u64, kind: Problem, message: String, now: Instant) {
         if self.last.is_none() {
-            tracing::warn!(block = id, message, "a job of the block backup has failed");
+            tracing::warn!(
+                block = id.cast_signed(),
+                message,
+                "a job of the block backup has failed"
+            );
         }
         self.blocks.insert(id);
         let problem = ProblemReport { kind, message, seconds: 0 };

@@ -8,6 +8,7 @@ mod ends;
 mod evictions;
 mod failures;
 mod gate;
+mod groups;
 mod losses;
 mod orders;
 mod point;
@@ -53,7 +54,7 @@ struct Context {
     era: Option<u32>,
     /// The namespace takes no marks.
     is_restored: bool,
-    /// The blocks with lower ids may come from a restore. 0: there was none.
+    /// The blocks with lower numbers may come from a restore. 0: there was none.
     restored_below: u64,
     /// The settings have a backup, so the status shows the errors of the store.
     is_reported: bool,
@@ -247,7 +248,7 @@ impl Backup {
             &self.evictions.blocks,
         ];
         (self.context.is_enabled && !block.backed_up().is_some_and(is_own))
-            || (block.tier.is_tiered() && self.context.is_tiering)
+            || (block.tier.is_tiered() && self.context.is_tiering && block.striping.is_none())
             || sets.iter().any(|set| !set.is_empty() && set.contains(block.block.id))
     }
 

@@ -7,13 +7,14 @@ use metafs_types::block_jobs::{Job, Task};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 
-use super::Backup;
+use super::{Backup, groups};
 use crate::datanode::Datanode;
 use crate::job_board::Lane;
 use crate::manager::round::Round;
 use crate::manager::{STEP, copies, deletions};
 use crate::reservations::Purpose;
-use crate::rules::{Holder, objects};
+use crate::rules::groups::Group;
+use crate::rules::{self, Holder, objects};
 use crate::state::State;
 use crate::storage_types::Fallback;
 use crate::{Datanodes, Location};
@@ -109,7 +110,7 @@ impl Backup {
                 .or_else(|| self.upload(state, round, block, &holders))?,
             Lane::Fresh | Lane::Backlog => self.upload(state, round, block, &holders)?,
         };
-        if matches!(task, Task::Upload { source: Some(_), .. }) {
+        if task.reads_replicas() {
             self.point.start_upload(id);
             self.waiting.start_upload(id, self.last_step.unwrap_or(round.now));
         }
@@ -124,7 +125,7 @@ impl Backup {
             return None;
         }
         let task = self.copy_into_era(state, round, &held.row, &holders);
-        let Some(task @ Task::Upload { source: Some(_), .. }) = task else {
+        let Some(task) = task.filter(Task::reads_replicas) else {
             self.point.record_failure(id);
             self.rest(id);
             return None;
@@ -169,7 +170,7 @@ impl Backup {
             {
                 lookup = lookup.up_to(stored);
             }
-            Task::Check | Task::Load(_) => {}
+            Task::Check | Task::Load(_) | Task::UploadGroup { .. } | Task::LoadGroup(_) => {}
         }
         Job { lookup: Some(Box::new(lookup)), start, ..Job::whole(block, task) }
     }
@@ -181,9 +182,6 @@ impl Backup {
 }
 
 /// Takes the next step towards one replica from the object. DataNodes copy the others.
-///
-/// If each DataNode has a bad replica, one of these must go first. It may have good parts, so a
-/// worker reads the whole object before.
 fn load(
     state: &mut State,
     round: &Round,
@@ -193,6 +191,9 @@ fn load(
 ) -> Option<Task> {
     if !objects::lacks_replica(block, holders) {
         return None;
+    }
+    if let Some(group) = Group::of(block) {
+        return groups::load(state, round, (block, &group), holders, rng);
     }
     let mut request = copies::placement_request(state, round, block, holders, 1);
     // A restored cluster may have other disks than the former one.
@@ -205,9 +206,20 @@ fn load(
         return Some(Task::Load(target(location)));
     }
     let obstacle = objects::obstacle(block, holders, round.pool.last_generation_stamp)?;
+    make_room(state, round, block, obstacle)
+}
+
+/// Deletes a replica that is in the way of a load. It may have good parts, so a worker reads the
+/// whole object before.
+pub(super) fn make_room(
+    state: &mut State,
+    round: &Round,
+    block: &FileBlock,
+    obstacle: &Holder,
+) -> Option<Task> {
     if !state.leadership.as_mut()?.board.found.remove(block.block.id) {
         return Some(Task::Check);
     }
-    deletions::order(state, obstacle, Some((block.block, Vec::new())), round.now);
+    deletions::order(state, obstacle, Some((rules::part(block, obstacle), Vec::new())), round.now);
     None
 }

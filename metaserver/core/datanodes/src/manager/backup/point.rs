@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::block_backup::{Coverage, DropCause, Dropped};
 use metafs_namespace::blocks::FileBlock;
-use metafs_types::block_jobs::{Job, JobResult, Task};
+use metafs_namespace::striping::block_number;
+use metafs_types::block_jobs::{Job, JobResult};
 
 use super::Backup;
 use crate::block_set::BlockSet;
@@ -75,7 +76,7 @@ impl Point {
         self.held.get(&id).map(|held| held.dropped.clone())
     }
 
-    /// The blocks up to this id are uploaded first.
+    /// The blocks up to this number are uploaded first.
     pub(super) fn last_block(&self) -> Option<u64> {
         self.request.end.filter(|_| self.state == PointState::Waiting).map(|end| end.last_block)
     }
@@ -97,10 +98,7 @@ impl Point {
 
     pub(super) fn end_job(&mut self, job: &Job, result: &JobResult) {
         let id = job.block.id;
-        let is_uploaded = matches!(
-            (&job.task, result),
-            (Task::Upload { source: Some(_), .. }, JobResult::Pieces(_))
-        );
+        let is_uploaded = job.task.reads_replicas() && matches!(result, JobResult::Pieces(_));
         if self.ordered.remove(id) && is_uploaded {
             self.met.insert(id);
         }
@@ -130,7 +128,8 @@ impl Point {
 
     /// Whether a block was added after the point. Old blocks of HDFS may have any id.
     fn is_later(&self, id: u64, round: &Round) -> bool {
-        self.last_block().is_some_and(|last| last < id && id <= round.pool.last_block)
+        let number = block_number(id);
+        self.last_block().is_some_and(|last| last < number && number <= round.pool.last_block)
     }
 
     fn release(&mut self, id: u64) {

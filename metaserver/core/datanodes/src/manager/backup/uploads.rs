@@ -4,10 +4,11 @@ use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_types::block_jobs::Task;
 use rand::seq::IteratorRandom as _;
 
-use super::Backup;
 use super::orders::target;
+use super::{Backup, groups};
 use crate::manager::round::Round;
-use crate::rules::{Holder, objects};
+use crate::rules::groups::Group;
+use crate::rules::{Holder, group_objects, objects};
 use crate::state::State;
 
 /// The DataNodes of an open block's pipeline that answer, but have not reported it. One that has
@@ -45,8 +46,13 @@ impl Backup {
         if !is_wanted || self.context.era.is_none() {
             return false;
         }
-        let has_source = holders.iter().any(|holder| objects::is_source(block, holder))
-            || !unreported(state, round, block, holders).is_empty();
+        let has_source = match Group::of(block) {
+            Some(group) => block.is_finished() && group_objects::has_sources(&group, holders),
+            None => {
+                holders.iter().any(|holder| objects::is_source(block, holder))
+                    || !unreported(state, round, block, holders).is_empty()
+            }
+        };
         let can_copy = self.borrowed.contains(id)
             || (block.has_pieces_of_origin() && has_intact_mark(state, block));
         (has_source || can_copy) && self.archived.allows_upload(block, has_source)
@@ -71,6 +77,12 @@ impl Backup {
         holders: &[Holder],
     ) -> Option<Task> {
         let (era, rng) = (self.context.era?, &mut self.rng());
+        if let Some(group) = Group::of(block) {
+            return Some(match groups::sources(state, round, &group, holders, rng) {
+                Some(sources) => Task::UploadGroup { era, sources },
+                None => Task::Upload { era, source: None },
+            });
+        }
         let reported =
             holders.iter().filter(|holder| objects::is_source(block, holder)).choose(rng);
         let source = match reported.and_then(|holder| state.locate(holder, round.now)) {

@@ -113,6 +113,19 @@ impl Store {
                     None => refused,
                 }
             }
+            (Stage::Taken, Task::UploadGroup { sources, .. }) => {
+                let mut object = Vec::new();
+                for (index, from) in (0..).zip(sources) {
+                    let source =
+                        cluster.datanodes.iter().find(|d| d.uuid == from.datanode && !d.is_down);
+                    match source.and_then(|d| d.read(job.internal(index).unwrap())) {
+                        Some(bytes) => object.extend_from_slice(&bytes),
+                        None => return Stage::Done(refused),
+                    }
+                }
+                assert_eq!(object.len() as u64, wanted.length);
+                return Stage::Read(wanted.piece(0), object.into());
+            }
             (Stage::Taken, _) if self.archived.contains(&block.id) => {
                 JobResult::archived("archived".into())
             }
@@ -134,7 +147,20 @@ impl Store {
                     refused
                 }
             }
-            (Stage::Read(piece, bytes), Task::Upload { era, .. }) => {
+            (Stage::Read(_, object), Task::LoadGroup(targets)) => {
+                let ranges = Vec::from_iter(job.striping.unwrap().object_ranges(block.length));
+                let is_loaded = targets.iter().all(|(index, to)| {
+                    let range = &ranges[usize::from(*index)];
+                    let bytes = object.slice(range.start as usize..range.end as usize);
+                    let target = cluster.datanodes.iter_mut().find(|d| d.uuid == to.datanode);
+                    target.is_some_and(|d| d.receive(job.internal(*index).unwrap(), bytes))
+                });
+                if is_loaded { JobResult::Loaded } else { refused }
+            }
+            (
+                Stage::Read(piece, bytes),
+                Task::Upload { era, .. } | Task::UploadGroup { era, .. },
+            ) => {
                 if job.has_line(cluster.stored(block.id).as_ref().map(|now| &now.block)) {
                     return Stage::Sent(lookup.after_upload(*era, piece), bytes);
                 }

@@ -1,0 +1,66 @@
+//! Chooses the DataNodes for the upload and the load of a group.
+
+use metafs_namespace::blocks::{FileBlock, Target};
+use metafs_types::block_jobs::Task;
+use rand::rngs::SmallRng;
+use rand::seq::IteratorRandom as _;
+
+use super::orders::{make_room, target};
+use crate::datanode::Datanode;
+use crate::manager::copies;
+use crate::manager::round::Round;
+use crate::reservations::Purpose;
+use crate::rules::groups::Group;
+use crate::rules::{Holder, group_objects};
+use crate::state::State;
+use crate::storage_types::Fallback;
+
+/// Returns a replica of each data block, unless one has none.
+pub(super) fn sources(
+    state: &State,
+    round: &Round,
+    group: &Group,
+    holders: &[Holder],
+    rng: &mut SmallRng,
+) -> Option<Vec<Target>> {
+    let choose = |index| {
+        let all = holders.iter().filter(|own| group_objects::is_source(group, index, own));
+        state.locate(all.choose(&mut *rng)?, round.now).map(target)
+    };
+    group_objects::data_indices(group).map(choose).collect()
+}
+
+/// Takes the next step towards a readable group. DataNodes rebuild the other indices.
+///
+/// Fewer indices would be of no use, so with too few DataNodes the group stays in the store.
+pub(super) fn load(
+    state: &mut State,
+    round: &Round,
+    (row, group): (&FileBlock, &Group),
+    holders: &[Holder],
+    mut rng: SmallRng,
+) -> Option<Task> {
+    let indices = group_objects::to_load(group, holders);
+    let mut request = copies::placement_request(state, round, row, holders, indices.len());
+    // A restored cluster may have other disks than the former one.
+    request.types.fallback = Fallback::Any;
+    request.is_group = true;
+    for index in group_objects::data_indices(group) {
+        // An earlier load has failed.
+        state.release(group.internal(index).id, |_, purpose| purpose == Purpose::Copy);
+    }
+    let is_fit = |datanode: &Datanode| copies::may_receive(datanode, &row.block, round);
+    let chosen = state.choose(&request, &is_fit, &mut rng, round.now);
+    if chosen.len() < indices.len() {
+        let (lacking, last_stamp) =
+            (indices.len() - chosen.len(), round.pool.last_generation_stamp);
+        let obstacle = group_objects::obstacle(group, holders, lacking, last_stamp)?;
+        return make_room(state, round, row, obstacle);
+    }
+    let targets = Vec::from_iter(indices.into_iter().zip(chosen.into_iter().map(target)));
+    for (index, to) in &targets {
+        let block = group.internal(*index);
+        state.reserve(block.id, std::slice::from_ref(to), block.length, Purpose::Copy);
+    }
+    Some(Task::LoadGroup(targets))
+}
