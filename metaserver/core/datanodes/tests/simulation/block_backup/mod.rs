@@ -19,6 +19,7 @@ mod rounds;
 mod sentence;
 mod site;
 mod store;
+mod striped;
 mod unreadable;
 mod world;
 mod writers;

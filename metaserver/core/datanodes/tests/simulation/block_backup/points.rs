@@ -19,15 +19,19 @@ use crate::restores::{restore, set_mode};
 /// The rows of a point, each with the bytes that a restore must give.
 type Promise = Vec<(FileBlock, Bytes)>;
 
-fn take_point(cluster: &Cluster) -> Promise {
+pub fn begin_point(cluster: &Cluster) {
     let last_block = cluster.view().block_pool().unwrap().unwrap().last_block;
     cluster.known().begin_point();
     cluster.known().fix_point(PointEnd { index: cluster.index, last_block });
+}
+
+fn take_point(cluster: &Cluster) -> Promise {
+    begin_point(cluster);
     let bytes = |row: &FileBlock| cluster.written[&row.block.id].slice(..row.extent() as usize);
     blocks(cluster).iter().map(|row| (row.clone(), bytes(row))).collect()
 }
 
-fn state(cluster: &Cluster) -> PointState {
+pub fn state(cluster: &Cluster) -> PointState {
     cluster.known().point_report().unwrap().state
 }
 

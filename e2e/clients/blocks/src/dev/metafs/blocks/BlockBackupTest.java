@@ -27,8 +27,10 @@ import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.protocol.ErasureCodingPolicy;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 import org.apache.hadoop.io.EnumSetWritable;
+import org.apache.hadoop.io.erasurecode.ECSchema;
 import org.junit.Before;
 import org.junit.Test;
 
@@ -90,6 +92,47 @@ public class BlockBackupTest extends ClusterTest {
     assertEquals(checksums, checksums());
     backup.awaitStored();
     assertEquals(1, backup.objects(first("/six")).size());
+  }
+
+  @Test
+  public void stripedFilesKeepBytesChecksumsAndParityAfterTheLossOfAllDisks() throws Exception {
+    var nodes = cluster.addEmbedded(4);
+    var policy = new ErasureCodingPolicy(new ECSchema("rs", 3, 1), 4096);
+    client.fs.addErasureCodingPolicies(new ErasureCodingPolicy[] {policy});
+    client.fs.enableErasureCodingPolicy(policy.getName());
+    client.fs.setErasureCodingPolicy(new Path("/"), policy.getName());
+    backup.enable();
+    for (int length : List.of(6, 5000, 3 * 4096, 3 * BLOCK + 36 * 4096 + 77)) {
+      write("/" + length, 1, length);
+    }
+    Client odd = with("dfs.checksum.type", "CRC32", "dfs.bytes-per-checksum", "2048");
+    files.put("/crc32", odd.write("/crc32", 1, BLOCK + 3000));
+    servers.metactl("backup drain");
+    List<String> checksums = checksums();
+    Map<String, Integer> blocks = replicaHashes();
+
+    backup.loseEverything();
+    backup.restore();
+    assertFiles();
+    Worker worker = new Worker(cluster, 0);
+    worker.start(servers.leader());
+    eventually(() -> assertTrue(Client.addresses(first("/6")).contains(worker.address())));
+    assertEquals(checksums, checksums());
+    assertField(backup.losses(), "filesWithLostBlocks", 0);
+    client.fsck("/").mentions("is HEALTHY");
+
+    // Without DataNodes, the objects in another store are copies of the former ones.
+    backup.store = backup.directory("other");
+    backup.enable();
+    backup.await("uploadedBlocks", 6);
+    backup.awaitStored();
+    assertEquals(checksums, checksums());
+    for (Node node : nodes) {
+      node.start();
+    }
+    eventually(() -> assertEquals(blocks, replicaHashes()));
+    backup.await("onlyInStore", 0);
+    assertEquals(checksums, checksums());
   }
 
   @Test
@@ -322,6 +365,15 @@ public class BlockBackupTest extends ClusterTest {
 
   private LocatedBlock first(String path) throws IOException {
     return client.blocks(path).get(0);
+  }
+
+  private Map<String, Integer> replicaHashes() throws IOException {
+    Map<String, Integer> all = new TreeMap<>();
+    for (Node.Replica replica : cluster.replicas()) {
+      all.put(replica.block(), Arrays.hashCode(Files.readAllBytes(replica.file().toPath())));
+    }
+    assertFalse(all.isEmpty());
+    return all;
   }
 
   private static void damage(File file) throws IOException {

@@ -12,7 +12,7 @@ import org.apache.hadoop.fs.FileUtil;
 
 /** An unmodified DataNode and its volume. It keeps its ports when it starts again. */
 abstract class Node {
-  private static final Pattern CHECKSUM_FILE = Pattern.compile("(blk_\\d+)_(\\d+)\\.meta");
+  private static final Pattern CHECKSUM_FILE = Pattern.compile("(blk_-?\\d+)_(\\d+)\\.meta");
 
   final int number;
   final int port;
