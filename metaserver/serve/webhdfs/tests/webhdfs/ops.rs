@@ -474,7 +474,7 @@ fn unsupported_operations_return_the_reason() {
         ("DELETE", "DELETESNAPSHOT&snapshotname=a", "format"),
         ("PUT", "CREATESYMLINK", "Symlinks not supported"),
         ("PUT", "SETECPOLICY", "format"),
-        ("PUT", "ENABLEECPOLICY&ecpolicy=XOR-2-1-1024k", "format"),
+        ("PUT", "ENABLEECPOLICY&ecpolicy=XOR-2-1-1024k&user.name=hdfs", "format"),
         ("PUT", "RENEWDELEGATIONTOKEN", "delegation tokens"),
         ("PUT", "CANCELDELEGATIONTOKEN", "delegation tokens"),
     ] {

@@ -14,11 +14,13 @@ import org.apache.hadoop.fs.permission.FsPermission;
 import org.apache.hadoop.hdfs.XAttrHelper;
 import org.apache.hadoop.hdfs.protocol.CacheDirectiveInfo;
 import org.apache.hadoop.hdfs.protocol.CachePoolInfo;
+import org.apache.hadoop.hdfs.protocol.ErasureCodingPolicy;
 import org.apache.hadoop.hdfs.protocol.ExtendedBlock;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 import org.apache.hadoop.hdfs.protocol.SystemErasureCodingPolicies;
 import org.apache.hadoop.io.EnumSetWritable;
 import org.apache.hadoop.io.Text;
+import org.apache.hadoop.io.erasurecode.ECSchema;
 import org.apache.hadoop.security.token.Token;
 
 /** Makes the arguments of ClientProtocol from words. Blocks and DataNodes are those of last. */
@@ -72,9 +74,19 @@ record Arguments(LocatedBlock last) {
       case "DatanodeInfo", "DatanodeID" -> last.getLocations()[0];
       case "CachePoolInfo" -> new CachePoolInfo(word);
       case "CacheDirectiveInfo" -> new CacheDirectiveInfo.Builder().setPath(new Path(word)).build();
-      case "ErasureCodingPolicy" -> SystemErasureCodingPolicies.getByName(word);
+      case "ErasureCodingPolicy" -> policy(word);
       default -> throw new AssertionError("no word stands for a " + type);
     };
+  }
+
+  /** A built-in policy by its name, or a new one as CODEC:DATA:PARITY:CELL. */
+  private static ErasureCodingPolicy policy(String word) {
+    String[] parts = word.split(":");
+    if (parts.length == 1) {
+      return SystemErasureCodingPolicies.getByName(word);
+    }
+    int[] numbers = Stream.of(parts).skip(1).mapToInt(Integer::parseInt).toArray();
+    return new ErasureCodingPolicy(new ECSchema(parts[0], numbers[0], numbers[1]), numbers[2]);
   }
 
   private ExtendedBlock block(String word) {
