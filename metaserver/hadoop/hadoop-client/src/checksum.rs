@@ -83,6 +83,12 @@ pub(crate) fn file_md5(mut digests: Vec<u8>) -> [u8; 16] {
     Md5::digest(&digests).into()
 }
 
+/// Combines the MD5s of a group's data blocks; `None`: there are none, or their kinds differ.
+pub fn of_group(blocks: &[OpBlockChecksumResponseProto]) -> Option<OpBlockChecksumResponseProto> {
+    let block_checksum = FileChecksum::of_blocks(blocks)?.md5.to_vec();
+    Some(OpBlockChecksumResponseProto { block_checksum, ..blocks.first()?.clone() })
+}
+
 /// Whether Hadoop's clients can write blocks of this size: each CRC must be within one block.
 pub fn is_valid_block_size(block_size: u64) -> bool {
     block_size > 0 && block_size.is_multiple_of(BYTES_PER_CRC as u64)

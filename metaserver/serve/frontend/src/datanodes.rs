@@ -31,6 +31,11 @@ pub fn locate(datanodes: &Datanodes, block: &FileBlock, now: Instant) -> Vec<Loc
     }
 }
 
+/// The replicas of a block, or the distinct indices of a group, without which it is unreadable.
+pub fn needed_replicas(block: &FileBlock) -> usize {
+    block.striping.map_or(1, |own| own.needed(block.block.length).max(1).into())
+}
+
 /// Whether a finished block has only corrupt replicas. `locations` is the result of [`locate`].
 pub fn is_corrupt(block: &FileBlock, locations: &[Location]) -> bool {
     !block.is_being_written() && locations.iter().any(|location| location.is_corrupt)

@@ -40,7 +40,7 @@ pub mod zones;
 
 pub use backend::{Backend, CommittedView, Freshness, Reach, Space, client_error};
 pub use datanodes::{
-    check_reported, has_datanodes, is_corrupt, is_report_due, locate, storage_type,
+    check_reported, has_datanodes, is_corrupt, is_report_due, locate, needed_replicas, storage_type,
 };
 pub use favored::FavoredNodes;
 pub use ha::{HaError, HaService};

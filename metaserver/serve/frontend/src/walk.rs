@@ -48,7 +48,7 @@ impl Entry {
         self.status.file_ref().snapshot.is_some()
     }
 
-    /// Returns the blocks that have neither an object nor a good live replica, and expect none.
+    /// Returns the blocks that have neither an object nor enough good replicas, and expect none.
     /// It leaves accepted losses out.
     pub fn lost_blocks<'a>(&'a self, datanodes: &'a Datanodes) -> impl Iterator<Item = Block> + 'a {
         let now = Instant::now();
@@ -57,8 +57,8 @@ impl Entry {
         let recent = if self.status.under_construction { 2 } else { is_appended_to.into() };
         let (settled, recent) = self.blocks.split_at(self.blocks.len().saturating_sub(recent));
         let settled = settled.iter().filter(move |stored| {
-            let health = datanodes.health(&stored.block, self.status.replication, now);
-            health.in_service + health.leaving == 0
+            let health = datanodes.health(*stored, self.status.replication, now);
+            health.in_service + health.leaving < crate::needed_replicas(stored)
                 && !datanodes.is_in_store(stored)
                 && !stored.has_accepted_loss()
         });

@@ -1,6 +1,6 @@
 //! The beans of a NameNode that have a meaning here. An attribute with `null` is left out.
 
-use metafs_datanodes::{AdminState, DatanodeInfo, STALE_AFTER};
+use metafs_datanodes::{AdminState, BlocksStatus, DatanodeInfo, STALE_AFTER};
 use metafs_frontend::Space;
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ pub struct Bean {
     pub attributes: fn(&Facts) -> Attributes,
 }
 
-pub fn all(facts: &Facts) -> [Bean; 7] {
+pub fn all(facts: &Facts) -> [Bean; 8] {
     let bean = |name: &str, modeler_type: &str, attributes: fn(&Facts) -> Attributes| Bean {
         name: name.into(),
         modeler_type: modeler_type.into(),
@@ -34,6 +34,7 @@ pub fn all(facts: &Facts) -> [Bean; 7] {
         bean("FSNamesystem", "FSNamesystem", namesystem),
         bean("FSNamesystemState", NAMESYSTEM_CLASS, namesystem_state),
         bean("ReplicatedBlocksState", NAMESYSTEM_CLASS, |facts| vec![replicated_blocks(facts)]),
+        bean("ECBlockGroupsState", NAMESYSTEM_CLASS, groups_state),
         bean("NameNodeInfo", NAMESYSTEM_CLASS, info),
         bean("SnapshotInfo", SNAPSHOTS_CLASS, snapshot_info),
         bean(&rpc, &rpc, rpc_activity),
@@ -68,14 +69,13 @@ fn namesystem(facts: &Facts) -> Attributes {
         "StaleDataNodes": stale(facts),
         "MissingBlocks": blocks.map(|blocks| blocks.missing),
         "MissingReplOneBlocks": risks.map(|risks| risks.missing_unreplicated),
-        "HighestPriorityLowRedundancyReplicatedBlocks": risks.map(|risks| risks.last_replica),
         "CorruptBlocks": blocks.map(|blocks| blocks.corrupt),
         // Hadoop's Router reads these. There is no satisfier of policies, and no provided storage.
         "PendingSPSPaths": 0,
         "ProvidedCapacityTotal": 0,
     });
     let snapshots = facts.snapshot_counts.map(snapshots::counts).unwrap_or_default();
-    vec![own, shared(facts), replicated_blocks(facts), snapshots]
+    vec![own, shared(facts), replicated_blocks(facts), groups(facts), most_urgent(facts), snapshots]
 }
 
 fn namesystem_state(facts: &Facts) -> Attributes {
@@ -127,13 +127,46 @@ fn shared(facts: &Facts) -> Value {
 
 fn replicated_blocks(facts: &Facts) -> Value {
     let (blocks, risks) = facts.blocks.unzip();
+    let groups = risks.unwrap_or_default().groups;
+    let blocks = blocks.map(|all| BlocksStatus {
+        under_replicated: all.under_replicated.saturating_sub(groups.under_replicated),
+        corrupt: all.corrupt.saturating_sub(groups.corrupt),
+        missing: all.missing.saturating_sub(groups.missing),
+        pending_deletions: all.pending_deletions.saturating_sub(groups.pending_deletions),
+        ..all
+    });
     json!({
-        "TotalReplicatedBlocks": facts.total_blocks,
+        "TotalReplicatedBlocks": facts.total_blocks.saturating_sub(facts.total_groups),
         "LowRedundancyReplicatedBlocks": blocks.map(|blocks| blocks.under_replicated),
         "CorruptReplicatedBlocks": blocks.map(|blocks| blocks.corrupt),
         "MissingReplicatedBlocks": blocks.map(|blocks| blocks.missing),
         "MissingReplicationOneBlocks": risks.map(|risks| risks.missing_unreplicated),
         "PendingDeletionReplicatedBlocks": blocks.map(|blocks| blocks.pending_deletions),
+    })
+}
+
+fn groups(facts: &Facts) -> Value {
+    let groups = facts.blocks.map(|(_, risks)| risks.groups);
+    json!({
+        "TotalECBlockGroups": facts.total_groups,
+        "LowRedundancyECBlockGroups": groups.map(|groups| groups.under_replicated),
+        "CorruptECBlockGroups": groups.map(|groups| groups.corrupt),
+        "MissingECBlockGroups": groups.map(|groups| groups.missing),
+        "PendingDeletionECBlocks": groups.map(|groups| groups.pending_deletions),
+    })
+}
+
+fn groups_state(facts: &Facts) -> Attributes {
+    let enabled = facts.enabled_ec_policies.as_ref().map(|names| names.join(", "));
+    vec![groups(facts), json!({"EnabledEcPolicies": enabled})]
+}
+
+fn most_urgent(facts: &Facts) -> Value {
+    let (_, risks) = facts.blocks.unzip();
+    let replicated = risks.map(|all| all.last_replica.saturating_sub(all.groups.last_replica));
+    json!({
+        "HighestPriorityLowRedundancyReplicatedBlocks": replicated,
+        "HighestPriorityLowRedundancyECBlocks": risks.map(|risks| risks.groups.last_replica),
     })
 }
 
@@ -161,12 +194,10 @@ fn info(facts: &Facts) -> Attributes {
         "TotalBlocks": facts.total_blocks,
         "NumberOfMissingBlocks": blocks.map(|blocks| blocks.missing),
         "NumberOfMissingBlocksWithReplicationFactorOne": risks.map(|r| r.missing_unreplicated),
-        "HighestPriorityLowRedundancyReplicatedBlocks": risks.map(|risks| risks.last_replica),
-        "HighestPriorityLowRedundancyECBlocks": 0,
         // Despite the name, a NameNode counts a file once for each of its lost blocks.
         "CorruptFilesCount": blocks.map(|blocks| blocks.missing),
     });
-    vec![own, datanodes::lists(&facts.datanodes)]
+    vec![own, most_urgent(facts), datanodes::lists(&facts.datanodes)]
 }
 
 fn snapshot_info(facts: &Facts) -> Attributes {

@@ -71,7 +71,10 @@ pub struct Facts {
     pub space: Space,
     pub datanodes: Vec<DatanodeInfo>,
     pub slowest: Slowest,
+    /// It includes the groups.
     pub total_blocks: u64,
+    pub total_groups: u64,
+    pub enabled_ec_policies: Option<Vec<String>>,
     pub excess_replicas: usize,
     pub blocks: Option<(BlocksStatus, BlockRisks)>,
     pub rpc: RpcMetrics,

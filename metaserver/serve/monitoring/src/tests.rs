@@ -28,6 +28,8 @@ fn facts() -> Facts {
         datanodes: Vec::new(),
         slowest: Default::default(),
         total_blocks: 0,
+        total_groups: 0,
+        enabled_ec_policies: None,
         excess_replicas: 0,
         blocks: None,
         rpc: Default::default(),
@@ -180,4 +182,21 @@ fn three_beans_count_snapshots() {
     assert_eq!(stats, json!({"SnapshottableDirectories": 1, "Snapshots": 2}));
     assert_eq!(bean(&facts, "NameNodeInfo")["NumberOfSnapshottableDirs"], 1);
     assert_eq!(bean(&facts, "SnapshotInfo").get("Snapshots"), None);
+}
+
+#[test]
+fn groups_count_in_the_totals_and_not_as_replicated_blocks() {
+    let mut risks = metafs_datanodes::BlockRisks::default();
+    risks.groups.missing = 1;
+    let blocks = Some((BlocksStatus { missing: 3, ..Default::default() }, risks));
+    let facts = Facts { blocks, total_blocks: 9, total_groups: 4, ..facts() };
+    for (name, attribute, count) in [
+        ("FSNamesystem", "MissingBlocks", 3),
+        ("ReplicatedBlocksState", "MissingReplicatedBlocks", 2),
+        ("ReplicatedBlocksState", "TotalReplicatedBlocks", 5),
+        ("ECBlockGroupsState", "MissingECBlockGroups", 1),
+        ("ECBlockGroupsState", "TotalECBlockGroups", 4),
+    ] {
+        assert_eq!(bean(&facts, name)[attribute], count, "{attribute}");
+    }
 }

@@ -11,6 +11,7 @@ use metafs_datanodes::storage_types::Fallback;
 use metafs_datanodes::{Registration, placement};
 use metafs_frontend::{check_reported, has_datanodes};
 use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::striping::block_number;
 use metafs_namespace::{ErrorKind, FsError};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -53,7 +54,7 @@ pub(crate) fn redirect_to_replica(
     {
         match choose(call).filter(|datanode| !reads || !needs_relay(call, datanode)) {
             Some(datanode) => return redirect_to(call, &datanode, opened),
-            None if reads => return redirect::to_object_relay(call, name.id, opened),
+            None if reads => return redirect::to_object_relay(call, block_number(name.id), opened),
             None => {}
         }
     }
@@ -64,7 +65,7 @@ pub(crate) fn redirect_to_replica(
             check_reported(call.backend())?;
         }
         let message = format!("No live DataNode has the block {name} of {path}");
-        if call.op == Op::Append && datanodes.awaits_holder_of(&name, Instant::now()) {
+        if call.op == Op::Append && datanodes.awaits_holder_of(block, Instant::now()) {
             return Err(FsError::new(ErrorKind::Retriable, message).into());
         }
         return Err(WebHdfsError::io(message));

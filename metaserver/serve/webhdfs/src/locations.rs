@@ -52,7 +52,9 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         let (hosts, is_corrupt) = match pool {
             Some(_) => {
                 let mut locations = metafs_frontend::locate(datanodes, block, now);
-                datanodes.sort_for(call.position(), &mut locations);
+                if block.striping.is_none() {
+                    datanodes.sort_for(call.position(), &mut locations);
+                }
                 let is_corrupt = metafs_frontend::is_corrupt(block, &locations);
                 (locations.into_iter().map(|own| host(call, own)).collect(), is_corrupt)
             }

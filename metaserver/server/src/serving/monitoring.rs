@@ -121,6 +121,10 @@ impl Source for Monitored {
             datanodes: known,
             slowest: datanodes.slowest(Instant::now()),
             total_blocks: datanodes.total_blocks(&copies.unwrap_or_default()),
+            total_groups: datanodes.total_groups(),
+            enabled_ec_policies: backend
+                .peek(|view| Ok(view.ec_policies()?))
+                .map(|table| table.enabled().map(|policy| policy.to_string()).collect()),
             blocks,
             rpc: self.rpc.clone(),
             waiting_calls: self.server.load().waiting(),

@@ -13,6 +13,7 @@ mod connector;
 pub mod flushed;
 pub mod mover;
 pub mod reader;
+mod source;
 
 pub use access::BlockAccess;
 pub use connector::{Connector, step, step_at};

@@ -1,86 +1,40 @@
-//! Reads a range of a file, or its checksum. If a replica fails, the next one continues.
+//! Reads a range of a file, or its checksum. Of a group it reads the data blocks, and no parity.
 
-use std::collections::VecDeque;
-use std::io;
 use std::ops::Range;
-use std::time::Instant;
 
 use bytes::Bytes;
-use futures::StreamExt as _;
-use metafs_datanodes::Location;
-use metafs_hadoop_client::checksum::FileChecksum;
-use metafs_hadoop_client::token::Mode;
-use metafs_hadoop_client::transfer::{BlockReader, ReadError};
+use metafs_hadoop_client::checksum::{self, FileChecksum};
 use metafs_hadoop_proto::hdfs::OpBlockChecksumResponseProto;
-use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
+use metafs_namespace::blocks::{FileBlock, FileBlocks};
+use metafs_namespace::striping::Striping;
 use metafs_namespace::{ErrorKind, FsError};
 
-use super::connector::{Connector, step};
-use crate::block_store::{self, Pieces};
-use crate::file_end;
+use super::connector::Connector;
+use super::source::{Replicas, Source, unobtainable};
+use crate::{block_store, file_end};
 
-/// The replicas of a block that have not failed yet.
-struct Replicas {
-    stored: FileBlock,
-    left: VecDeque<Location>,
-    failure: String,
+/// Splits a range of a group into that of each data index. A replicated block has one part.
+fn parts(striping: Option<Striping>, range: Range<u64>) -> Vec<(Option<u8>, Range<u64>)> {
+    let Some(own) = striping else { return vec![(None, range)] };
+    let part =
+        |index| own.internal_length(range.start, index)..own.internal_length(range.end, index);
+    (0..own.data).map(|index| (Some(index), part(index))).collect()
 }
 
-impl Replicas {
-    fn of(connector: &Connector, block: &FileBlock) -> Self {
-        let left = crate::locate(connector.datanodes(), block, Instant::now()).into();
-        Self { stored: block.clone(), left, failure: "no live DataNode has it".to_owned() }
-    }
-
-    fn first(&self) -> Result<&Location, FsError> {
-        self.left.front().ok_or_else(|| unobtainable(&self.stored.block, &self.failure))
-    }
-
-    /// Whether the object takes their place. They may have been evicted since they were located.
-    fn yield_to_object(&self, connector: &Connector) -> bool {
-        connector.datanodes().is_read_from_store(&self.stored, Instant::now())
-            || (self.left.is_empty() && self.stored.tiered_replicas().is_some())
-    }
-
-    fn fail(&mut self, failure: String) {
-        self.left.pop_front();
-        self.failure = failure;
-    }
+/// Returns which of the [`parts`] has the first bytes of a range, and how many in a row.
+fn turn(striping: Option<Striping>, range: &Range<u64>) -> (usize, u64) {
+    let rest = range.end - range.start;
+    let Some(own) = striping else { return (0, rest) };
+    let cell = u64::from(own.cell);
+    ((range.start % own.stripe() / cell) as usize, rest.min(cell - range.start % cell))
 }
 
-fn unobtainable(block: &Block, failure: impl std::fmt::Display) -> FsError {
-    FsError::new(ErrorKind::Io, format!("Could not obtain block {block}: {failure}"))
-}
-
-/// The rest of a range of one block.
-struct Part {
-    block: Block,
-    range: Range<u64>,
-    open: Option<BlockReader>,
-}
-
-impl Part {
-    /// Closes the connection if it fails.
-    async fn read(&mut self, connector: &Connector, from: &Location) -> io::Result<Bytes> {
-        let mut reader = match self.open.take() {
-            Some(reader) => reader,
-            None => {
-                let link = connector.connect(from, self.block, Mode::Read).await?;
-                BlockReader::open(link, self.range.clone()).await?
-            }
-        };
-        let result = reader.read().await;
-        let (block, datanode) = (self.block, &from.datanode.registration.uuid);
-        if matches!(result, Err(ReadError::Corrupt))
-            && connector.datanodes().mark_damaged(datanode, &block, Instant::now())
-        {
-            tracing::warn!(%block, datanode, "a replica is corrupt");
-        }
-        let bytes = result.map_err(io::Error::other)?;
-        self.range.start += bytes.len() as u64;
-        self.open = (!self.range.is_empty()).then_some(reader);
-        Ok(bytes)
-    }
+/// What is left of the block or the group that is being read.
+#[derive(Default)]
+struct Current {
+    striping: Option<Striping>,
+    rest: Range<u64>,
+    sources: Vec<Source>,
 }
 
 pub struct Reader {
@@ -88,51 +42,33 @@ pub struct Reader {
     /// Each with its offset in the file.
     blocks: std::vec::IntoIter<(u64, FileBlock)>,
     range: Range<u64>,
-    current: Option<(Replicas, Part)>,
-    /// Takes the place of `current` for a block that is read from its object.
-    object: Option<(Block, Pieces)>,
+    current: Current,
 }
 
 impl Reader {
     pub fn new(connector: Connector, blocks: Vec<(u64, FileBlock)>, range: Range<u64>) -> Self {
-        Self { connector, blocks: blocks.into_iter(), range, current: None, object: None }
+        Self { connector, blocks: blocks.into_iter(), range, current: Current::default() }
     }
 
     /// Returns the next bytes, which match their checksums; `None`: the range has ended.
     pub async fn next(&mut self) -> Result<Option<Bytes>, FsError> {
-        loop {
-            if let Some((block, pieces)) = &mut self.object
-                && let Some(piece) = pieces.next().await
-            {
-                return piece.map(Some).map_err(|error| unobtainable(block, error));
-            }
-            self.object = None;
-            if let Some((replicas, part)) = &mut self.current
-                && !part.range.is_empty()
-            {
-                if part.open.is_none() && replicas.yield_to_object(&self.connector) {
-                    let (block, rest) = (part.block, std::mem::take(&mut part.range));
-                    let pieces =
-                        block_store::read(&*self.connector.backend, &replicas.stored, rest);
-                    self.object =
-                        Some((block, pieces.map_err(|error| unobtainable(&block, error))?));
-                    continue;
-                }
-                let (from, was_open) = (replicas.first()?, part.open.is_some());
-                match step(from, part.read(&self.connector, from)).await {
-                    Ok(bytes) => return Ok(Some(bytes)),
-                    // The DataNode may have closed the connection because the client is slow.
-                    Err(_) if was_open && replicas.left.len() == 1 => {}
-                    Err(failure) => replicas.fail(failure),
-                }
-                continue;
-            }
+        let Current { striping, rest, sources } = &mut self.current;
+        while rest.start >= rest.end {
+            sources.clear();
             let Some((offset, stored)) = self.blocks.next() else { return Ok(None) };
             let within = |position: u64| position.saturating_sub(offset).min(stored.block.length);
-            let range = within(self.range.start)..within(self.range.end);
-            let part = Part { block: stored.block, range, open: None };
-            self.current = Some((Replicas::of(&self.connector, &stored), part));
+            (*striping, *rest) =
+                (stored.striping, within(self.range.start)..within(self.range.end));
+            if rest.start < rest.end {
+                for (index, range) in parts(*striping, rest.clone()) {
+                    sources.push(Source::new(Replicas::of(&self.connector, &stored, index), range));
+                }
+            }
         }
+        let (part, limit) = turn(*striping, rest);
+        let bytes = sources[part].take(&self.connector, limit).await?;
+        rest.start += bytes.len() as u64;
+        Ok(Some(bytes))
     }
 }
 
@@ -140,31 +76,62 @@ impl Reader {
 pub async fn checksum(connector: &Connector, file: &FileBlocks) -> Result<FileChecksum, FsError> {
     let mut all = Vec::new();
     for (offset, stored) in &file.blocks {
-        all.push(block_checksum(connector, stored, file_end::clip(file, *offset, stored)).await?);
+        all.push(
+            block_checksum(connector, stored, file_end::clip(file, *offset, stored).length).await?,
+        );
     }
-    FileChecksum::of_blocks(&all).ok_or_else(|| {
-        FsError::new(ErrorKind::Io, "The blocks of the file have different kinds of checksums")
-    })
+    FileChecksum::of_blocks(&all).ok_or_else(mixed_checksums)
 }
 
-/// `part`: the beginning of the block that the checksum covers.
+fn mixed_checksums() -> FsError {
+    FsError::new(ErrorKind::Io, "The blocks of the file have different kinds of checksums")
+}
+
+/// Returns the checksum of the first `length` bytes of a block or a group.
 async fn block_checksum(
     connector: &Connector,
     block: &FileBlock,
-    part: Block,
+    length: u64,
 ) -> Result<OpBlockChecksumResponseProto, FsError> {
-    let mut replicas = Replicas::of(connector, block);
-    loop {
-        if replicas.yield_to_object(connector) {
-            let sums = block_store::sums(&*connector.backend, block, part.length).await;
-            let sums = sums.map_err(|error| unobtainable(&block.block, error))?;
-            return Ok(sums.answer(part.length, Default::default()));
+    let mut answers = Vec::new();
+    for (index, range) in parts(block.striping, 0..length) {
+        if index.is_some() && range.is_empty() {
+            break;
         }
-        let from = replicas.first()?;
-        let ask = async { connector.connect(from, part, Mode::Read).await?.checksum().await };
-        match step(from, ask).await {
-            Ok(answer) => return Ok(answer),
-            Err(failure) => replicas.fail(failure),
+        match Replicas::of(connector, block, index).checksum(connector, range.end).await? {
+            Some(answer) if index.is_none() => return Ok(answer),
+            Some(answer) => answers.push(answer),
+            None => {
+                let sums = block_store::sums(&*connector.backend, block, length).await;
+                let sums = sums.map_err(|error| unobtainable(&block.block, error))?;
+                let first = block.striping.map_or(length, |own| own.internal_length(length, 0));
+                return Ok(sums.answer(first, Default::default()));
+            }
+        }
+    }
+    checksum::of_group(&answers).ok_or_else(mixed_checksums)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_turns_of_the_data_blocks_give_each_range_of_a_group() {
+        let striping = Some(Striping { policy: 64, data: 3, parity: 2, cell: 4 });
+        let blocks =
+            [0, 1, 2].map(|index| Vec::from_iter((0..30_u64).filter(|byte| byte / 4 % 3 == index)));
+        for range in (0..30).flat_map(|start| (start..=30).map(move |end| start..end)) {
+            let (mut parts, mut read) = (parts(striping, range.clone()), Vec::new());
+            let mut rest = range.clone();
+            while !rest.is_empty() {
+                let (index, count) = turn(striping, &rest);
+                let positions = parts[index].1.by_ref().take(count as usize);
+                read.extend(positions.map(|position| blocks[index][position as usize]));
+                rest.start += count;
+            }
+            assert_eq!(read, Vec::from_iter(range));
+            assert!(parts.iter().all(|(_, left)| left.is_empty()));
         }
     }
 }

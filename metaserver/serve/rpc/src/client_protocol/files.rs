@@ -193,8 +193,7 @@ async fn check_last_block(
     }
     // A replica that is readable but not good is about to be reported, or to be cut back.
     let health = datanodes.health(&last, file.replication, Instant::now());
-    let needed = last.striping.map_or(1, |own| usize::from(own.needed(block.length)));
-    let is_due = health.in_service + health.leaving >= needed
+    let is_due = health.in_service + health.leaving >= metafs_frontend::needed_replicas(&last)
         || datanodes.awaits_reports(Instant::now())
         || datanodes.awaits_holder_of(&last, Instant::now());
     // Hudi looks for these words of HDFS.

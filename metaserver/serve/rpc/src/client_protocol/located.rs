@@ -101,6 +101,14 @@ impl<'a> Locator<'a> {
         if self.datanodes.is_read_from_store(block, self.now) {
             // Only the leader learns whether a block without a mark has an object.
             let is_known = block.backed_up().is_some() || self.backend.leader_term().is_some();
+            if block.striping.is_some() {
+                // Clients use only the first location of each index.
+                let locations = match is_known {
+                    true => block_store::group_workers(self.datanodes, block, self.server),
+                    false => self.datanodes.locations(block, self.now),
+                };
+                return self.block_at(offset, block.block, locations);
+            }
             let mut workers = block_store::workers(self.datanodes, block.block.id, self.server, 2);
             workers.retain(|_| is_known);
             if self.datanodes.has_live_replica(&block.block, self.now) {

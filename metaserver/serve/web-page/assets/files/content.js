@@ -81,10 +81,12 @@ export function previewCard(place, entry) {
 }
 
 /** @param {import("../lib/types.js").Block} block */
-function blockRow({ name, offset, bytes: size, open, awaited, backedUp, readFromStore, replicas }) {
+function blockRow(block) {
+  const { name, offset, bytes: size, open, awaited, backedUp, readFromStore, replicas } = block;
   const links = replicas.map((replica) =>
     span(
       "",
+      typeof replica.index === "number" && span("muted", `${replica.index}: `),
       h("a", { href: address("datanodes", "", { filter: replica.name }) }, visible(replica.name)),
       replica.corrupt && [" ", badge("critical", "Damaged")],
     ),
@@ -92,6 +94,8 @@ function blockRow({ name, offset, bytes: size, open, awaited, backedUp, readFrom
   if (readFromStore) links.push(badge("notice", "Read from the store"));
   else if (backedUp) links.push(badge("plain", "Backed up"));
   const none = awaited ? badge("plain", "Not reported yet") : badge("critical", "Missing");
+  const indices = new Set(replicas.map((replica) => replica.index)).size;
+  if (indices > 0 && indices < (block.needed ?? 1) && !readFromStore) links.push(none);
   const places = links.length > 0 ? div("replicas name", links) : none;
   return [name, bytes(offset), open ? badge("notice", "open") : bytes(size), places];
 }

@@ -11,7 +11,7 @@
 
 /** @typedef {{entry: Entry, children: number, blocks: number, replication: number,
  *   blockSize: number, trash: string, trashBelow: string, trashMinutes: number,
- *   undeleteSeconds: number,
+ *   undeleteSeconds: number, erasureCoding?: string | null,
  *   policy: string, superuser: boolean}} Details */
 
 /** @typedef {{fileId: number, type: string, length: number, modificationTime: number,
@@ -22,8 +22,8 @@
 /** @typedef {{path: string, usage: Usage}} Found */
 
 /** @typedef {{name: string, offset: number, bytes: number, open: boolean, awaited: boolean,
- *   backedUp?: boolean, readFromStore?: boolean,
- *   replicas: {name: string, corrupt: boolean}[]}} Block */
+ *   backedUp?: boolean, readFromStore?: boolean, needed?: number,
+ *   replicas: {name: string, corrupt: boolean, index?: number | null}[]}} Block */
 
 /** @typedef {{name: string, role: string | null, lag: number | null, version: string,
  *   snapshotPercent: number | null, uptimeSeconds: number, diskUsed: number, diskFree: number,

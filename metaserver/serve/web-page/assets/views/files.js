@@ -19,7 +19,7 @@ import { isLive, listsSnapshots } from "../snapshots/paths.js";
 /** @import { Details } from "../lib/types.js" */
 
 /** @param {string} path @param {Details} details */
-function summaryCard(path, { entry, replication, blocks, blockSize, policy }) {
+function summaryCard(path, { entry, replication, blocks, blockSize, policy, erasureCoding }) {
   const { usage, directory } = entry;
   const tools = directory
     ? h("a", { href: address("space", path) }, "Treemap")
@@ -29,12 +29,13 @@ function summaryCard(path, { entry, replication, blocks, blockSize, policy }) {
     tools,
     facts(
       !!usage && ["Size", h("span", { title: `${count(usage.bytes)} bytes` }, bytes(usage.bytes))],
-      !!usage && ["With replicas", bytes(usage.space)],
+      !!usage && [erasureCoding ? "With parity" : "With replicas", bytes(usage.space)],
       !!usage && directory && ["Files", count(usage.files)],
       !!usage && directory && ["Directories", count(usage.directories - 1)],
-      !directory && ["Stored", blocks > 0 ? "in blocks" : "in the servers"],
+      !directory && ["Stored", blocks > 0 || erasureCoding ? "in blocks" : "in the servers"],
       policy !== "HOT" && ["Storage policy", policy],
-      blocks > 0 && ["Replication", count(replication)],
+      !!erasureCoding && ["Erasure coding", erasureCoding],
+      blocks > 0 && !erasureCoding && ["Replication", count(replication)],
       blocks > 0 && ["Block size", bytes(blockSize)],
       ["Modified", time(entry.modified)],
     ),

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use metafs_datanodes::Location;
-use metafs_frontend::{locate, require_superuser};
+use metafs_frontend::{locate, needed_replicas, require_superuser};
 use metafs_namespace::Failure;
 use serde_json::{Value, json};
 
@@ -17,14 +17,16 @@ pub(crate) fn of_file(at: Scope<'_, '_>, offset: u64) -> Result<Value, Failure> 
     // A snapshot shares its last block with the live file, which may have grown since.
     let frozen = at.view.find(at.caller, at.path)?.filter(|it| it.snapshot().is_some());
     let end = frozen.as_ref().map_or(u64::MAX, |file| file.usage().length);
-    let replica = |Location { datanode, is_corrupt, .. }| {
+    let replica = |Location { datanode, is_corrupt, index, .. }| {
         let own = datanode.registration;
-        json!({"name": format!("{}:{}", own.host_name, own.data_port), "corrupt": is_corrupt})
+        let name = format!("{}:{}", own.host_name, own.data_port);
+        json!({"name": name, "corrupt": is_corrupt, "index": index})
     };
     let blocks = all.iter().take(LIMIT).map(|(offset, stored)| {
         let replicas = locate(at.datanodes, stored, Instant::now()).into_iter().map(replica);
         json!({
-            "name": format!("blk_{}", stored.block.id),
+            "name": format!("blk_{}", stored.block.id.cast_signed()),
+            "needed": if stored.is_being_written() { 1 } else { needed_replicas(stored) },
             "offset": offset,
             "bytes": stored.block.length.min(end.saturating_sub(*offset)),
             "open": frozen.is_none() && stored.is_being_written(),
@@ -45,7 +47,7 @@ pub(crate) fn lost(at: Scope<'_, '_>) -> Result<Value, Failure> {
         if let Some(stored) = at.view.block_by_id(id)?
             && let Some(path) = at.view.visible_path(stored.file)?
         {
-            files.push(json!({"path": path, "detail": format!("blk_{id}")}));
+            files.push(json!({"path": path, "detail": format!("blk_{}", id.cast_signed())}));
         }
     }
     Ok(json!({"count": at.datanodes.blocks_status().map(|blocks| blocks.missing), "files": files}))

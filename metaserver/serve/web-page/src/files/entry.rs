@@ -217,6 +217,7 @@ pub(crate) fn details(at: Scope<'_, '_>) -> Result<Value, Failure> {
         "children": inode.directory().map_or(0, |directory| directory.children),
         "blocks": inode.block_count(),
         "replication": inode.file().map_or(0, |file| file.replication),
+        "erasureCoding": inode.ec_policy().map(|policy| policy.to_string()),
         "blockSize": inode.file().map_or(0, |file| file.block_size),
         "policy": StoragePolicy::of(inode.storage_policy).name(),
         "trash": at.view.trash_root(at.caller, at.path),

@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use jiff::Timestamp;
 use metafs_auth::{Identity, audit};
-use metafs_datanodes::Location;
+use metafs_datanodes::{Location, Version};
 use metafs_frontend::lost_blocks::{Loss, LostBlocks};
 use metafs_frontend::walk::{Entry, Walk};
 use metafs_frontend::{Backend, CommittedView, Freshness, deciding_policy};
@@ -18,7 +18,8 @@ use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, Settings};
 
 use super::options::{Mode, Options};
 use super::output::Output;
-use super::report::{self, CheckedBlock, Totals};
+use super::report::{self, CheckedBlock};
+use super::totals::Totals;
 
 pub(super) struct Fsck {
     pub(super) backend: Arc<dyn Backend>,
@@ -105,7 +106,7 @@ impl Fsck {
                     && !self.options.open_files
                     && entry.lost_blocks(self.backend.datanodes()).next().is_none()
                 {
-                    totals.open_files += 1;
+                    totals.section(&entry.status).open_files += 1;
                 } else {
                     self.check_file(entry, &mut totals, out).await?;
                 }
@@ -142,12 +143,12 @@ impl Fsck {
         let (Entry { path, status, .. }, options) = (file, &self.options);
         let blocks: Vec<_> =
             file.blocks.iter().map(|block| self.check_block(block, status.replication)).collect();
-        totals.add_file(status.length, &blocks);
+        totals.section(status).add_file(status.length, &blocks);
         if options.policies {
             let policy = StoragePolicy::of(status.storage_policy);
             for block in &file.blocks {
                 let kinds = self.replicas(block).into_iter().map(|replica| replica.kind);
-                totals.policies.add(policy, kinds.collect());
+                totals.policies.add(policy.for_striping(block.striping), kinds.collect());
             }
         }
         // The first problem continues the line of the file.
@@ -160,7 +161,7 @@ impl Fsck {
             out.write(&block.problem().map(&mut line).unwrap_or_default()).await?;
         }
         for block in file.blocks.iter().filter(|block| self.is_suspect(block)) {
-            totals.suspect_blocks += 1;
+            totals.section(status).suspect_blocks += 1;
             out.write(&line(report::suspect(block.block.id))).await?;
         }
         for loss in report::losses(&blocks) {
@@ -189,8 +190,12 @@ impl Fsck {
 
     fn check_block<'a>(&'a self, stored: &'a FileBlock, replication: u16) -> CheckedBlock<'a> {
         let tiered = stored.tiered_replicas().filter(|_| self.settings.tiers_blocks());
-        let replication = tiered.unwrap_or(replication);
-        let health = self.backend.datanodes().health(&stored.block, replication, Instant::now());
+        let indices = stored.striping.map(|own| match stored.is_being_written() {
+            true => u16::from(own.width()),
+            false => u16::from(own.needed(stored.block.length) + own.parity),
+        });
+        let replication = indices.or(tiered).unwrap_or(replication);
+        let health = self.backend.datanodes().health(stored, replication, Instant::now());
         let is_in_progress = stored.is_being_written()
             && !self.backend.datanodes().is_recent_block_missing(stored.block.id);
         let known = self.backend.datanodes();
@@ -201,7 +206,14 @@ impl Fsck {
                 .and_then(|eras| known.store_fault(&eras, stored)),
             false => None,
         };
+        let has_excess = match stored.striping {
+            Some(_) => {
+                known.all_replicas(stored, 1, Instant::now()).iter().any(|(_, excess)| *excess)
+            }
+            None => health.in_service > usize::from(replication),
+        };
         CheckedBlock {
+            has_excess,
             store_fault,
             pool: &self.pool,
             stored,
@@ -216,7 +228,7 @@ impl Fsck {
     fn is_suspect(&self, stored: &FileBlock) -> bool {
         let (block, datanodes) = (&stored.block, self.backend.datanodes());
         let has_only_newer = !stored.is_being_written()
-            && datanodes.has_only_newer(block, Instant::now())
+            && datanodes.has_only_newer(stored, Instant::now())
             && !datanodes.is_in_store(stored);
         let is_suspect = self.backend.peek(|view| {
             // A client may have appended since the file was listed.
@@ -237,8 +249,14 @@ impl Fsck {
         if file.is_in_snapshot() {
             return out.write(&format!("{path}: not deleted, because it is in a snapshot\n")).await;
         }
-        let may_return =
-            |block| datanodes.may_return(&block, file.status.replication, Instant::now());
+        let striping = file.status.ec_policy.map(|policy| policy.striping);
+        let may_return = |block| {
+            datanodes.may_return(
+                Version { block, striping },
+                file.status.replication,
+                Instant::now(),
+            )
+        };
         if datanodes.blocks_status().is_none_or(|status| status.paused)
             || file.lost_blocks(datanodes).any(may_return)
         {
@@ -275,7 +293,7 @@ impl Fsck {
             for Loss { path, blocks } in losses {
                 for block in blocks {
                     rest = "no more";
-                    out.write(&format!("blk_{}\t{path}\n", block.id)).await?;
+                    out.write(&format!("blk_{}\t{path}\n", block.id.cast_signed())).await?;
                 }
             }
             out.keep_alive().await?;
@@ -287,7 +305,9 @@ impl Fsck {
     /// Describes a block with a name such as `blk_1073741825`. A generation stamp may follow.
     async fn describe_block(&self, name: &str) -> Result<String, FsError> {
         let id = name.strip_prefix("blk_").and_then(|rest| rest.split('_').next()?.parse().ok());
-        let Some(id) = id else { return Ok(format!("Incorrect blockId format: {name}\n")) };
+        let Some(id) = id.map(i64::cast_unsigned) else {
+            return Ok(format!("Incorrect blockId format: {name}\n"));
+        };
         let find = |view: &CommittedView<'_>| {
             let Some(stored) = view.block_by_id(id)? else { return Ok(None) };
             if let Some(path) = view.visible_path(stored.file)? {

@@ -8,6 +8,7 @@ mod options;
 mod output;
 mod policies;
 mod report;
+mod totals;
 
 use std::pin::pin;
 use std::sync::Arc;

@@ -1,14 +1,14 @@
-//! Counts blocks and formats the lines of a report. Pure.
+//! Judges blocks and formats the lines of a report. Pure.
 //!
 //! The texts are those of HDFS (`NamenodeFsck`), because scripts search for them.
 
 use metafs_datanodes::losses::Obstacle;
-use metafs_datanodes::{AdminState, BlockHealth, DatanodeInfo, Location, STALE_AFTER};
+use metafs_datanodes::{AdminState, BlockHealth, Location, STALE_AFTER};
+use metafs_frontend::needed_replicas;
 use metafs_frontend::walk::Entry;
-use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::blocks::FileBlock;
 
 use super::options::Options;
-use super::policies::PolicySummary;
 
 pub(super) const LOST_LAST_BLOCK: &str = "The file stays open until a DataNode returns with its \
     last block. To close it without that block, run metactl losses PATH --accept, which \
@@ -24,15 +24,17 @@ pub(super) struct CheckedBlock<'a> {
     pub(super) is_in_store: bool,
     /// Why that object cannot be read now.
     pub(super) store_fault: Option<Obstacle>,
+    /// For a group, the number of indices that have bytes.
     pub(super) replication: usize,
+    pub(super) has_excess: bool,
     pub(super) health: BlockHealth,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+pub(super) enum State {
     BeingWritten,
     Readable,
-    /// All its replicas are damaged.
+    /// It would be readable if no replica were damaged.
     Corrupt,
     Missing,
     /// It lacks bytes, and a person has accepted that.
@@ -40,18 +42,18 @@ enum State {
 }
 
 impl CheckedBlock<'_> {
-    fn replicas(&self) -> usize {
+    pub(super) fn replicas(&self) -> usize {
         self.health.in_service + self.health.leaving
     }
 
-    fn state(&self) -> State {
-        match (self.replicas(), self.health.corrupt) {
+    pub(super) fn state(&self) -> State {
+        match needed_replicas(self.stored).saturating_sub(self.replicas()) {
             _ if self.is_in_progress => State::BeingWritten,
             _ if self.is_in_store => State::Readable,
-            (1.., _) => State::Readable,
+            0 => State::Readable,
             _ if self.stored.has_accepted_loss() => State::Accepted,
-            (0, 1..) => State::Corrupt,
-            (0, 0) => State::Missing,
+            lacking if lacking <= self.health.corrupt => State::Corrupt,
+            _ => State::Missing,
         }
     }
 
@@ -62,12 +64,13 @@ impl CheckedBlock<'_> {
     /// Describes what is wrong with the block, unless it is missing: those are summed up.
     pub(super) fn problem(&self) -> Option<String> {
         let Self { pool, stored: FileBlock { block, .. }, replication, health, .. } = self;
+        let id = block.id.cast_signed();
         if let Some(fault) = self.store_fault {
-            return Some(format!("UNREADABLE block blk_{}: {}.", block.id, fault.text()));
+            return Some(format!("UNREADABLE block blk_{id}: {}.", fault.text()));
         }
         match self.state() {
-            State::Accepted => Some(format!("ACCEPTED LOSS of bytes of blk_{}.", block.id)),
-            State::Corrupt => Some(format!("CORRUPT blockpool {pool} block blk_{}", block.id)),
+            State::Accepted => Some(format!("ACCEPTED LOSS of bytes of blk_{id}.")),
+            State::Corrupt => Some(format!("CORRUPT blockpool {pool} block blk_{id}")),
             State::Readable if self.replicas() < *replication => Some(format!(
                 " Under replicated {pool}:{block}. Target Replicas is {replication} but found {} \
                  live replica(s), {} decommissioning replica(s).",
@@ -91,12 +94,14 @@ impl CheckedBlock<'_> {
                 format!("Live_repl={}", self.health.in_service)
             }
         };
-        let place = |Location { datanode, storage, kind, .. }: &Location| {
+        let place = |Location { datanode, storage, kind, index, .. }: &Location| {
+            let id = index.map(|index| (block.id | u64::from(index)).cast_signed());
+            let name = id.map(|id| format!("blk_{id}:")).unwrap_or_default();
             let kind = kind.name();
             let (ip, port) = (datanode.registration.ip, datanode.registration.data_port);
             match options.racks {
-                true => format!("{}/{ip}:{port}", datanode.rack),
-                false => format!("DatanodeInfoWithStorage[{ip}:{port},{storage},{kind}]"),
+                true => format!("{name}{}/{ip}:{port}", datanode.rack),
+                false => format!("{name}DatanodeInfoWithStorage[{ip}:{port},{storage},{kind}]"),
             }
         };
         let places = match (options.locations || options.racks) && !replicas.is_empty() {
@@ -112,7 +117,7 @@ impl CheckedBlock<'_> {
     /// Each replica comes with whether it is in excess.
     pub(super) fn details(&self, path: &str, replicas: &[(Location, bool)]) -> String {
         use ReplicaStatus::*;
-        let (id, expected) = (self.stored.block.id, self.replication);
+        let (id, expected) = (self.stored.block.id.cast_signed(), self.replication);
         let mut replicas = Vec::from_iter(
             replicas
                 .iter()
@@ -141,7 +146,9 @@ impl CheckedBlock<'_> {
             text += &format!("Block replica on datanode/rack: {host}{rack} is {word}\n");
         }
         if self.is_lost() || self.state() == State::Accepted {
-            text += &format!("Block blk_{id} has no good replica, and is CORRUPT\n");
+            let lack =
+                self.stored.striping.map_or("no good replica", |_| "too few good internal blocks");
+            text += &format!("Block blk_{id} has {lack}, and is CORRUPT\n");
         }
         text
     }
@@ -193,11 +200,16 @@ pub(super) fn file_heading(Entry { path, status, blocks }: &Entry) -> String {
     let kind = if blocks.is_empty() && status.length > 0 { "inline" } else { "replicated" };
     let open = if status.under_construction { ", OPENFORWRITE" } else { "" };
     let (length, replication, count) = (status.length, status.replication, blocks.len());
-    format!("{path} {length} bytes, {kind}: replication={replication}, {count} block(s){open}: ")
+    let layout = match status.ec_policy {
+        Some(policy) => format!("erasure-coded: policy={policy}"),
+        None => format!("{kind}: replication={replication}"),
+    };
+    format!("{path} {length} bytes, {layout}, {count} block(s){open}: ")
 }
 
 /// Describes a block whose data may not be what the file had.
 pub(super) fn suspect(id: u64) -> String {
+    let id = id.cast_signed();
     format!(
         "SUSPECT block blk_{id} was changed after the time of the restored namespace. If it was \
          truncated then, the file has wrong bytes."
@@ -216,139 +228,14 @@ pub(super) fn losses(blocks: &[CheckedBlock<'_>]) -> Vec<String> {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Amount {
-    count: usize,
-    bytes: u64,
+pub(super) struct Amount {
+    pub(super) count: usize,
+    pub(super) bytes: u64,
 }
 
 impl Amount {
-    fn add(&mut self, bytes: u64) {
+    pub(super) fn add(&mut self, bytes: u64) {
         self.count += 1;
         self.bytes = self.bytes.saturating_add(bytes);
-    }
-}
-
-#[derive(Debug, Default)]
-pub(super) struct Totals {
-    pub(super) directories: usize,
-    /// Open files that were not checked.
-    pub(super) open_files: usize,
-    pub(super) suspect_blocks: usize,
-    pub(super) policies: PolicySummary,
-    /// The cluster has a block backup.
-    pub(super) shows_store: bool,
-    only_in_store: usize,
-    not_in_store: usize,
-    files: Amount,
-    inline_files: usize,
-    corrupt_files: usize,
-    accepted_blocks: usize,
-    blocks: Amount,
-    missing: Amount,
-    corrupt: Amount,
-    over_replicated: usize,
-    under_replicated: usize,
-    misplaced: usize,
-    replicas: usize,
-    expected_replicas: usize,
-    missing_replicas: usize,
-}
-
-impl Totals {
-    pub(super) fn add_file(&mut self, length: u64, blocks: &[CheckedBlock<'_>]) {
-        self.files.add(length);
-        self.inline_files += usize::from(blocks.is_empty() && length > 0);
-        let is_stranded = blocks.iter().any(|own| own.store_fault == Some(Obstacle::FormerStore));
-        self.corrupt_files += usize::from(is_stranded || blocks.iter().any(CheckedBlock::is_lost));
-        for block in blocks {
-            let Block { length, .. } = block.stored.block;
-            let (replicas, expected) = (block.replicas(), block.replication);
-            match block.state() {
-                State::BeingWritten => continue,
-                State::Accepted => {
-                    self.accepted_blocks += 1;
-                    continue;
-                }
-                State::Missing => self.missing.add(length),
-                State::Corrupt => self.corrupt.add(length),
-                State::Readable => {
-                    self.over_replicated += usize::from(block.health.in_service > expected);
-                    self.under_replicated += usize::from(replicas < expected);
-                    self.misplaced += usize::from(block.health.is_misplaced);
-                    self.missing_replicas += expected.saturating_sub(replicas);
-                }
-            }
-            self.only_in_store += usize::from(block.is_in_store && replicas == 0);
-            self.not_in_store += usize::from(!block.is_in_store);
-            self.blocks.add(length);
-            self.replicas += replicas;
-            self.expected_replicas += expected;
-        }
-    }
-
-    pub(super) fn status(&self) -> &'static str {
-        // Hadoop's tool knows no third word.
-        if self.corrupt_files + self.suspect_blocks == 0 { "HEALTHY" } else { "CORRUPT" }
-    }
-
-    pub(super) fn summary(&self, live: &[DatanodeInfo], default_replication: u16) -> String {
-        let Self { files, blocks, missing, corrupt, .. } = self;
-        let racks: std::collections::HashSet<_> = live.iter().map(|node| &node.rack).collect();
-        let ratio = |part: usize, whole: usize| part as f32 / whole.max(1) as f32;
-        let share = |part: usize, whole| format!("{part} ({:?} %)", ratio(part * 100, whole));
-        let of_blocks = |part| share(part, blocks.count);
-        let open = match self.open_files {
-            0 => String::new(),
-            count => format!(" (Files currently being written: {count})"),
-        };
-        let average = blocks.bytes / blocks.count.max(1) as u64;
-        let mut lines = vec![
-            format!("\nStatus: {}", self.status()),
-            format!(" Number of data-nodes:\t{}", live.len()),
-            format!(" Number of racks:\t\t{}", racks.len()),
-            format!(" Total dirs:\t\t\t{}", self.directories),
-            " Total symlinks:\t\t0\n\nReplicated Blocks:".to_owned(),
-            format!(" Total size:\t{} B", files.bytes),
-            format!(" Total files:\t{}{open}", files.count),
-            format!(" Inline files:\t{}", self.inline_files),
-            format!(" Total blocks (validated):\t{} (avg. block size {average} B)", blocks.count),
-        ];
-        if self.corrupt_files > 0 {
-            lines.push(format!("  CORRUPT FILES:\t{}", self.corrupt_files));
-        }
-        for (name, Amount { count, bytes }) in [("MISSING", missing), ("CORRUPT", corrupt)] {
-            if *count > 0 {
-                lines.push(format!("  {name} BLOCKS:\t{count}\n  {name} SIZE:\t\t{bytes} B"));
-            }
-        }
-        if self.accepted_blocks > 0 {
-            lines.push(format!("  ACCEPTED LOSSES:\t{}", self.accepted_blocks));
-        }
-        if self.suspect_blocks > 0 {
-            lines.push(format!("  SUSPECT BLOCKS:\t{}", self.suspect_blocks));
-        }
-        if self.shows_store {
-            lines.push(format!(" Blocks only in the store:\t{}", self.only_in_store));
-            if self.only_in_store > 0 {
-                lines.push(
-                    " (fsck does not read the store; metactl status shows whether it works)".into(),
-                );
-            }
-            lines.push(format!(" Blocks not in the store:\t{}", self.not_in_store));
-        }
-        let readable = blocks.count - missing.count - corrupt.count;
-        let missing_replicas = share(self.missing_replicas, self.expected_replicas);
-        lines.extend([
-            format!(" Minimally replicated blocks:\t{}", of_blocks(readable)),
-            format!(" Over-replicated blocks:\t{}", of_blocks(self.over_replicated)),
-            format!(" Under-replicated blocks:\t{}", of_blocks(self.under_replicated)),
-            format!(" Mis-replicated blocks:\t\t{}", of_blocks(self.misplaced)),
-            format!(" Default replication factor:\t{default_replication}"),
-            format!(" Average block replication:\t{:?}", ratio(self.replicas, blocks.count)),
-            format!(" Missing blocks:\t\t{}", missing.count),
-            format!(" Corrupt blocks:\t\t{}", corrupt.count),
-            format!(" Missing replicas:\t\t{missing_replicas}\n"),
-        ]);
-        lines.join("\n")
     }
 }

@@ -86,7 +86,7 @@ pub(crate) fn located_blocks(file: &LocatedFile<'_>) -> Vec<u8> {
     let located = |LocatedBlock { offset, block, hosts, is_corrupt, token }: &LocatedBlock| {
         json!({
             "block": {
-                "blockId": block.id,
+                "blockId": block.id.cast_signed(),
                 "blockPoolId": file.pool,
                 "generationStamp": block.generation_stamp,
                 "numBytes": block.length,

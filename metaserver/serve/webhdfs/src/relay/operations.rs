@@ -133,6 +133,7 @@ pub(crate) async fn download(
         return Ok(Outcome::json(json::file_checksum(&checksum)));
     }
     if file.under_construction
+        && file.ec_policy.is_none()
         && let Some((start, mut last)) = file.last.filter(|(_, last)| last.has_targets())
     {
         // Only the DataNodes know how much the writer has flushed.
