@@ -6,7 +6,7 @@ use metafs_rpc::proto::hdfs::{SetBalancerBandwidthRequestProto, SetTimesRequestP
 
 use super::*;
 
-const NAMENODE: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
+pub(super) const NAMENODE: &str = "org.apache.hadoop.hdfs.server.protocol.NamenodeProtocol";
 
 #[test]
 fn the_balancer_gets_cold_blocks_first_and_none_in_safe_mode() {

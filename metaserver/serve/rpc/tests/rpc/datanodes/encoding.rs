@@ -5,7 +5,7 @@ use metafs_rpc::proto::hdfs::{HdfsFileStatusProto, MkdirsRequestProto};
 use super::*;
 
 /// Removes what differs between two calls: times, and the order of replicas.
-fn comparable(mut file: LocatedBlocksProto) -> LocatedBlocksProto {
+pub(super) fn comparable(mut file: LocatedBlocksProto) -> LocatedBlocksProto {
     for block in file.blocks.iter_mut().chain(&mut file.last_block) {
         for (datanode, storage) in block.locs.iter_mut().zip(&block.storage_ids) {
             assert!(storage.ends_with(&datanode.id.datanode_uuid));

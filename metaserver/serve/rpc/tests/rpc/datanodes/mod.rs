@@ -5,6 +5,7 @@ mod balancer;
 mod encoding;
 mod failures;
 mod favored;
+mod groups;
 mod moves;
 mod reports;
 mod reservations;

@@ -52,13 +52,18 @@ fn user(server: &Server, name: &str) -> Client {
 
 fn with_datanode() -> (Server, Datanode) {
     let server = start_secure(Security::default());
+    let datanode = add_datanode(&server, "a");
+    (server, datanode)
+}
+
+fn add_datanode(server: &Server, name: &str) -> Datanode {
     let mut client = Client::connect_to(server.datanode_addr);
     client.send(&wire::connection_header());
     client.send_context("hdfs");
-    let mut datanode = Datanode::registered(client, "a");
+    let mut datanode = Datanode::registered(client, name);
     assert!(key_update(&mut datanode).is_some());
     datanode.full_report(&[]);
-    (server, datanode)
+    datanode
 }
 
 fn key_update(datanode: &mut Datanode) -> Option<ExportedBlockKeysProto> {
@@ -422,5 +427,28 @@ fn an_open_server_with_block_tokens_checks_them_for_inline_files() {
         assert_eq!(checksum(&server, &block, sasl), Some(Status::Success));
         block.block_token.password[0] ^= 1;
         assert_eq!(checksum(&server, &block, sasl), Some(Status::ErrorAccessToken));
+    }
+}
+
+#[test]
+fn a_group_has_a_token_for_itself_and_for_each_index() {
+    let server = start_secure(Security::default());
+    let datanodes = ["a", "b", "c", "d", "e", "f"].map(|name| add_datanode(&server, name));
+    groups::stripe_all_files(&server);
+    let mut writer = Writer::create_with(user(&server, "ann"), "/f");
+    let added = writer.add_block(None);
+    let updated: UpdateBlockForPipelineResponseProto =
+        writer.client.call("updateBlockForPipeline", &update_request(&added.b)).message();
+    let read = locations(&mut writer.client, "/f", 0, 1).last_block.unwrap();
+    for (group, count, mode) in
+        [(added, 6, Mode::Write), (updated.block, 9, Mode::Write), (read, 6, Mode::Read)]
+    {
+        assert_grants(&datanodes[0], &group, "ann", mode);
+        assert_eq!((group.block_indices().len(), group.block_tokens.len()), (count, count));
+        for (index, block_token) in (0..).zip(group.block_tokens) {
+            let b = groups::internal(&group.b, index);
+            let internal = LocatedBlockProto { b, block_token, ..Default::default() };
+            assert_grants(&datanodes[0], &internal, "ann", mode);
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! Redirects to DataNodes, and fsck.
 
+mod groups;
 mod open_files;
 mod snapshots;
 mod zones;
@@ -63,13 +64,17 @@ fn mutate(server: &Server, mutation: Mutation) -> Reply {
 
 /// Opens a new file with two replicas, and returns its inode.
 fn create(server: &Server, path: &str) -> u64 {
+    create_with(server, path, BLOCK_SIZE)
+}
+
+fn create_with(server: &Server, path: &str, block_size: u64) -> u64 {
     let options = CreateOptions {
         permission: 0o640,
         unmasked: None,
         if_exists: IfExists::Fail,
         create_parent: true,
         replication: 2,
-        block_size: BLOCK_SIZE,
+        block_size,
     };
     match mutate(
         server,
