@@ -2,7 +2,7 @@
 //! `docs/internals/benchmarks.md` has the method.
 //!
 //! - `image` writes the files, `subject` starts a system on them, and `fleet` reports their blocks.
-//! - `mix`, `policies`, `cold`, `datanodes`, `reports` and `observers` are the loads.
+//! - `mix`, `policies`, `cold`, `datanodes`, `groups`, `reports` and `observers` are the loads.
 //! - `calls` has their simplest clients, and `figures` their results.
 
 mod calls;
@@ -10,6 +10,7 @@ mod cold;
 mod datanodes;
 mod figures;
 mod fleet;
+mod groups;
 mod image;
 mod mix;
 mod observers;
@@ -48,6 +49,8 @@ enum Load {
     Cold,
     /// The CPU of addBlock and getBlockLocations with 60 and with 5,000 DataNodes.
     Datanodes,
+    /// The rates of these calls for RS-6-3 with 5,000 DataNodes, and the memory for the groups.
+    Groups,
     /// The CPU of the first reports, and of a new leader's check.
     Reports,
     /// Reads at three observers, with a limit of CPU for each server. Needs root.
@@ -64,7 +67,8 @@ pub struct Args {
     /// The systems to measure. The default is metafs, and what the load compares it with.
     #[arg(long, value_enum, value_delimiter = ',')]
     system: Vec<System>,
-    /// Number of servers. The default is 1 for cold and datanodes, and else 3. observers has 5.
+    /// Number of servers. The default is 1 for cold, datanodes and groups, and else 3.
+    /// observers has 5.
     #[arg(long)]
     servers: Option<NonZeroUsize>,
     /// For mix: compares metafs with so many policies of Ranger and without, and no other system.
@@ -107,7 +111,9 @@ pub async fn run(mut args: Args) -> anyhow::Result<()> {
     ensure!(args.policies.is_none() || matches!(args.load, Load::Mix), "--policies needs mix");
     if args.system.is_empty() {
         args.system = match args.load {
-            Load::Mix | Load::Delay | Load::Datanodes => vec![System::Metafs, System::NameNodeFine],
+            Load::Mix | Load::Delay | Load::Datanodes | Load::Groups => {
+                vec![System::Metafs, System::NameNodeFine]
+            }
             Load::Cold | Load::Reports => vec![System::Baseline, System::Metafs],
             Load::Observers => vec![System::Metafs],
         };
@@ -128,6 +134,7 @@ pub async fn run(mut args: Args) -> anyhow::Result<()> {
         Load::Delay => mix::measure(&args, Some(Duration::from_millis(1)), figures).await,
         Load::Cold => cold::measure(&args, figures).await,
         Load::Datanodes => datanodes::measure(&args, figures).await,
+        Load::Groups => groups::measure(&args, figures).await,
         Load::Reports => reports::measure(&args, figures).await,
         Load::Observers => observers::measure(&args, figures).await,
     }
