@@ -230,6 +230,9 @@ impl Cluster {
     }
 
     fn recover(&mut self, command: RecoveryCommand, succeeds: bool) {
+        if command.striping.is_some() {
+            return self.recover_group(command, succeeds);
+        }
         let RecoveryCommand { block, stamp, truncates, copy, participants, .. } = command;
         let found = |number: usize| {
             let datanode = &self.datanodes[number];

@@ -2,6 +2,8 @@
 
 mod histories;
 mod leaving;
+mod locations;
 pub mod model;
+mod recovery;
 mod repairs;
 mod surplus;
