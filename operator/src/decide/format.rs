@@ -74,6 +74,11 @@ fn blocker(leader: Leader<'_>, to: Format) -> Option<String> {
     if !view.template_observed {
         return Some("the StatefulSet is changing".into());
     }
+    // An older worker would not understand the jobs of the new format.
+    let workers = view.workers.as_ref().filter(|own| !own.pods.is_empty());
+    if workers.is_some_and(|own| !own.is_rolled_out || own.error.is_some()) {
+        return Some("the workers of the block backup do not all have their new template".into());
+    }
     let of_member = |member: &MemberView| {
         let name = &member.name;
         let Some(server) = member.server.as_ref().filter(|_| member.ready()) else {

@@ -177,7 +177,10 @@ fn datanode_table(datanodes: &[DatanodeStatus]) -> String {
 
 fn list(status: &DatanodesStatus) -> String {
     let mut datanodes = datanode_table(&status.datanodes);
-    for reason in status.datanodes.iter().filter_map(DatanodeStatus::why_it_cannot_leave) {
+    let policies = status.redundancy.iter().flat_map(|known| &known.policies);
+    let shortages = policies.filter_map(|own| own.shortage(&status.datanodes));
+    let held = status.datanodes.iter().filter_map(DatanodeStatus::why_it_cannot_leave);
+    for reason in held.chain(shortages) {
         datanodes += &format!("\n{}\n", reason.escape_default());
     }
     let blocks = match status.blocks {

@@ -44,6 +44,10 @@ pub struct Vitals {
     pub certificate_seconds_left: Option<i64>,
     /// What the health port reports at `/security`.
     pub security_problems: Vec<SecurityProblem>,
+    /// A sentence for each erasure coding policy in use that lacks DataNodes or racks. Only the
+    /// leader knows them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub policy_shortages: Vec<String>,
     /// Why the server cannot use its host files or its topology.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub host_files_error: Option<String>,

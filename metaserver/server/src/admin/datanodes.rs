@@ -31,7 +31,7 @@ pub async fn get(State(admin): State<AdminState>) -> Result<Json<DatanodesStatus
         // In this order, the counts are never older than the other fields.
         checking: known.is_checking(Instant::now()),
         blocks: known.blocks_status(),
-        redundancy: known.redundancy(),
+        redundancy: super::redundancy::with_names(&admin.server),
     }))
 }
 

@@ -22,6 +22,7 @@ mod move_out;
 mod network;
 mod query;
 mod ranger;
+mod redundancy;
 mod relay;
 mod roles;
 mod settings;

@@ -14,6 +14,7 @@ use crate::system::disk::Space;
 pub(super) fn vitals(server: &ServerState) -> Vitals {
     let restrictions = server.node().and_then(|node| node.restrictions(server.datanodes()).ok());
     let suspect = server.node().map(|node| node.view(|view| has_suspect_files(view).ok()));
+    let policy_shortages = super::redundancy::policy_shortages(server);
     // It takes a lock that the next expression holds until its end.
     let move_in = server.node().and_then(|node| super::move_in::status(server, node).ok()?);
     Vitals {
@@ -36,6 +37,7 @@ pub(super) fn vitals(server: &ServerState) -> Vitals {
         key_problems: server.present_key_problems(),
         failing_schedules: server.failing_schedules().lock().clone(),
         exceeded_limits: server.exceeded_limits().lock().clone(),
+        policy_shortages,
         move_in,
         move_out: server
             .node()

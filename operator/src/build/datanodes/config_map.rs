@@ -49,6 +49,8 @@ pub fn build(
     let mut hdfs = discovery::hdfs(cluster, pods);
     // A DataNode runs while one disk works. Unlike 1, the value -1 is valid with a single disk.
     hdfs.push(property("dfs.datanode.failed.volumes.tolerated", "-1"));
+    // A wrongly rebuilt block has valid checksums, so nothing else would notice it (HDFS-15240).
+    hdfs.push(property("dfs.datanode.ec.reconstruction.validation", "true"));
     if cluster.datanode_metrics {
         hdfs.push(property("hadoop.prometheus.endpoint.enabled", "true"));
     }

@@ -68,7 +68,8 @@ impl Evictions {
             && guarded(view).any(|node| check(node).is_err() && is_relied_on(view, node))
         {
             return Err(Cause::NeededReplicas.hold(format!(
-                "{} The other DataNodes wait too, because some blocks have only two replicas.",
+                "{} The other DataNodes wait too, because some blocks have only two replicas, or \
+                 too little parity.",
                 held.join(" ")
             )));
         }

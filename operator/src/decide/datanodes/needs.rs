@@ -1,5 +1,6 @@
 //! Finds out which DataNodes the blocks need. Evictions and rollouts both ask here.
 
+use metafs_admin_api::striping::GroupId;
 use metafs_admin_api::{AdminState, BlocksStatus, DatanodeStatus, DatanodesStatus, Redundancy};
 use metafs_crds::ALLOW_DISRUPTION_ANNOTATION;
 
@@ -69,7 +70,7 @@ fn stays(status: &DatanodeStatus) -> bool {
 }
 
 fn such_as(blocks: &[u64]) -> String {
-    let names: Vec<String> = blocks.iter().map(|id| format!("blk_{id}")).collect();
+    let names: Vec<String> = blocks.iter().map(|id| format!("blk_{}", id.cast_signed())).collect();
     if names.is_empty() { String::new() } else { format!(" (such as {})", names.join(", ")) }
 }
 
@@ -185,6 +186,11 @@ impl<'a> Needs<'a> {
         let may_lose_disks = node.local_to.is_some() || !node.deleted_claims.is_empty();
         let message = match node.last_replica(self.leader) {
             _ if !may_lose_disks => return Ok(()),
+            Some(id) if GroupId::of(id).is_some() => format!(
+                "Erasure-coded groups{} cannot lose the blocks of {name}. Bring back or add \
+                 DataNodes, and close the files that are open.",
+                such_as(&[id])
+            ),
             Some(id) => format!(
                 "{name} has the last replica of blocks{}. Give their files more replicas, with \
                  more DataNodes if necessary, and close the files that are open.",
@@ -199,9 +205,29 @@ impl<'a> Needs<'a> {
         Err(Cause::NeededReplicas.hold(message))
     }
 
+    /// Fails if clients could not read or write a group while a DataNode is stopped. A writer never
+    /// returns to a DataNode, so even restarts that follow each other use up its parity.
+    fn check_groups(self, node: &DataNodeView) -> Result<(), Hold> {
+        let mut running = node.registrations(self.leader).filter(|own| is_reporting(own));
+        let group = running.find_map(|own| self.redundancy()?.groups_without_spare.get(&own.uuid));
+        let (Some(group), name) = (group, &node.name) else { return Ok(()) };
+        Err(Cause::UnderReplicated.hold(match &group.open_file {
+            Some(path) => format!(
+                "The writer of the erasure-coded file {path:?} would fail without {name}. Wait \
+                 until it has finished its block group, or close the file."
+            ),
+            None => format!(
+                "Erasure-coded groups{} would be unreadable without {name}. If this lasts, add \
+                 DataNodes, and close the files that are open.",
+                such_as(&[group.id])
+            ),
+        }))
+    }
+
     /// Like [`Self::check_volumes`], but also fails if the leader cannot tell. A restart needs no
     /// such caution, because its volumes stay or are retained.
     pub fn check_eviction(self, node: &DataNodeView) -> Result<(), Hold> {
+        self.check_groups(node)?;
         self.check_volumes(node)?;
         if node.local_to.is_some() && node.has_unchecked_replicas(self.leader) {
             return Err(Cause::NeededReplicas.hold(format!(
@@ -258,5 +284,6 @@ pub fn check_restart(view: &DataNodesView, node: &DataNodeView) -> Result<(), Ho
         return Ok(());
     }
     let needs = Needs::new(view)?;
+    needs.check_groups(node)?;
     if needs.seems_saturated() { Ok(()) } else { needs.check_copies() }
 }

@@ -85,7 +85,10 @@ fn obstacle(view: &DataNodesView, nodes: &[&DataNodeView]) -> String {
     let with_room = staying.iter().filter(|own| own.remaining_bytes >= view.block_size).count();
     let (count, replication) = (staying.len(), view.replication);
     let mut known = nodes.iter().flat_map(|node| node.registrations(leader));
-    if count < replication {
+    let mut policies = leader.redundancy.iter().flat_map(|known| &known.policies);
+    if let Some(lack) = policies.find_map(|own| own.lack_of_datanodes(count)) {
+        format!("{lack} Add DataNodes, or rewrite these files with another policy.")
+    } else if count < replication {
         format!(
             "Too few DataNodes remain: {count} for the default replication of {replication}. If \
              files have more than {count} replicas, add DataNodes or lower their replication."

@@ -97,6 +97,7 @@ reasons! {
     Warning HostFilesFailing "datanode-dead" "A host file or the topology does not work.",
     Warning BlockTransferFailing "block-backup" "Workers cannot read or write replicas.",
     Warning BlocksCorrupt "blocks" "Blocks have a damaged replica.",
+    Warning ErasureCodingTooWide "blocks" "A policy in use needs more DataNodes or racks.",
     Warning BlocksUnderReplicated "blocks" "Blocks have too few replicas or racks.",
     Warning NotSynced "not-synced" "The backup lacks changes that are older than five seconds.",
     Warning BlocksBorrowed "block-backup" "Blocks depend on another backup or a former store.",

@@ -24,6 +24,10 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
             found.add(reason, format!("{count} {} {rest}.", subject[usize::from(count > 1)]));
         }
     }
+    let vitals = facts.leader().and_then(|leader| leader.vitals.as_ref());
+    if let Some(vitals) = vitals.filter(|own| !own.policy_shortages.is_empty()) {
+        found.add(Reason::ErasureCodingTooWide, vitals.policy_shortages.join(" "));
+    }
     if storage.rejects_data_nodes {
         let text = format!("A DataNode was rejected, because {MAX_DATANODES} are registered.");
         found.add(Reason::DataNodeLimitExceeded, text);

@@ -4,6 +4,7 @@
 //! on the other indices. They get the holders of all indices, sorted by index.
 
 mod indices;
+mod margin;
 mod spread;
 mod surplus;
 mod work;
@@ -15,6 +16,7 @@ use metafs_types::striping::{GroupId, InternalId, Striping};
 use super::{Condition, Fate, Holder};
 use crate::{BlockHealth, ReplicaState};
 pub(crate) use indices::Indices;
+pub(crate) use margin::{Margin, Place};
 pub(crate) use spread::Spread;
 pub(crate) use work::Work;
 

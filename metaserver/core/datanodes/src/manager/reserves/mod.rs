@@ -1,28 +1,32 @@
 //! Records how many replicas each block could lose, so that no needed DataNode is taken away.
 
+mod groups;
+
 use std::collections::BTreeMap;
 
 use metafs_namespace::blocks::{FileBlock, StoredBlock};
 use metafs_namespace::settings::Service;
-use metafs_types::Redundancy;
+use metafs_types::striping::GroupId;
+use metafs_types::{NeededGroup, PolicyInUse, Redundancy};
 
 use super::round::Round;
 use crate::ReplicaState;
 use crate::block_set::BlockSet;
+use crate::rules::groups::Group;
 use crate::rules::{self, Condition, Holder};
 use crate::state::State;
 
 /// Limit of blocks that a list names.
 const MAX_NAMED: usize = 5;
 
-/// Sets of blocks by a key. A block is in at most one set, and no set is empty.
+/// Sets of blocks by a key. No set is empty.
 #[derive(Debug, Default)]
-struct Groups<K> {
+struct Keyed<K> {
     all: BlockSet,
     sets: BTreeMap<K, BlockSet>,
 }
 
-impl<K: Ord> Groups<K> {
+impl<K: Ord> Keyed<K> {
     fn set(&mut self, id: u64, key: Option<K>) {
         if key.as_ref().and_then(|key| self.sets.get(key)).is_some_and(|set| set.contains(id)) {
             return;
@@ -37,17 +41,38 @@ impl<K: Ord> Groups<K> {
     }
 }
 
+impl Keyed<String> {
+    /// Puts a group into the sets of several DataNodes.
+    fn set_all<'a>(&mut self, id: u64, uuids: impl Iterator<Item = &'a str>) {
+        self.set(id, None);
+        for uuid in uuids {
+            self.all.insert(id);
+            self.sets.entry(uuid.to_owned()).or_default().insert(id);
+        }
+    }
+
+    fn first_of_each(&self) -> impl Iterator<Item = (String, u64)> {
+        self.sets.iter().filter_map(|(uuid, set)| Some((uuid.clone(), set.from(0).next()?)))
+    }
+}
+
 /// The results of the last check of each block. [`Redundancy`] says which replicas count.
 #[derive(Debug, Default)]
 pub(super) struct Reserves {
     /// Readable blocks with too few replicas, by their number.
-    lacking: Groups<u32>,
+    lacking: Keyed<u32>,
     /// Blocks that depend on one DataNode, by its UUID.
-    last: Groups<String>,
-    /// Blocks with exactly two replicas.
+    last: Keyed<String>,
+    /// Blocks with exactly two replicas, and groups that cannot lose two DataNodes.
     pairs: BlockSet,
-    /// Blocks with several replicas that are all in one of several racks.
+    /// Blocks with several replicas that are all in one of several racks, and groups that cannot
+    /// lose some rack.
     in_one_rack: BlockSet,
+    /// Groups that cannot be read or written while a DataNode is stopped, by its UUID.
+    without_spare: Keyed<String>,
+    /// The numbers of all groups, which are denser than their ids. The key has the id of the
+    /// policy, and its counts of data and parity blocks.
+    policies: Keyed<(u8, u8, u8)>,
 }
 
 impl Reserves {
@@ -79,6 +104,13 @@ impl Reserves {
         stored: Option<&StoredBlock>,
         holders: &[Holder],
     ) {
+        if let Some(group) = stored.and_then(|own| Some((&own.block, Group::of(&own.block)?))) {
+            return self.record_group(state, round, group, holders);
+        }
+        if let Some(removed) = GroupId::of(id) {
+            self.without_spare.set(id, None);
+            self.policies.set(removed.number(), None);
+        }
         let usable = || holders.iter().filter(|h| stored.is_some_and(|s| has_data(&s.block, h)));
         let staying = usable().filter(|holder| {
             let standing = &holder.standing;
@@ -112,14 +144,16 @@ impl Reserves {
     /// `knows_racks`: there are several racks, and the checks cover all changes of them.
     pub fn summary(&self, missing: &BlockSet, knows_racks: bool) -> Redundancy {
         let first = |blocks: &BlockSet| blocks.from(0).take(MAX_NAMED).collect();
-        let last = self.last.sets.iter();
         let mut summary = Redundancy::default();
         if let Some((replicas, blocks)) = self.lacking.sets.first_key_value() {
             (summary.fewest_replicas, summary.under_replicated) = (Some(*replicas), first(blocks));
         }
         summary.missing = first(missing);
-        summary.last_replicas =
-            last.filter_map(|(uuid, set)| Some((uuid.clone(), set.from(0).next()?))).collect();
+        summary.last_replicas = self.last.first_of_each().collect();
+        let needed = |(uuid, id)| (uuid, NeededGroup { id, open_file: None });
+        summary.groups_without_spare = self.without_spare.first_of_each().map(needed).collect();
+        let policy = |(id, data, parity)| PolicyInUse { id, name: String::new(), data, parity };
+        summary.policies = self.policies.sets.keys().copied().map(policy).collect();
         summary.survives_two = self.pairs.is_empty();
         summary.survives_rack = knows_racks && self.in_one_rack.is_empty();
         summary
