@@ -339,6 +339,7 @@ spec:
           (list "Draining" "warning" "30m" "draining" "A drain rejects all changes")
           (list "DataNodeLimitExceeded" "warning" "15m" "datanode-dead" "There are too many DataNodes or disks")
           (list "HostFilesFailing" "warning" "15m" "datanode-dead" "A host file or the topology does not work")
+          (list "ErasureCodingTooWide" "warning" "15m" "blocks" "An erasure coding policy needs more DataNodes or racks")
           (list "DataNodeStale" "warning" "15m" "datanode-dead" "A DataNode sends no heartbeats") }}
         - alert: Metafs{{ index . 0 }}
           expr: ({{ include "metafs-operator.ofLeader" (list $ (printf `metafs_health_problems{reason=%q}` (index . 0)) "2m") }}) > 0

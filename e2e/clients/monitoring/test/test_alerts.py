@@ -71,6 +71,7 @@ REASONS = {
     "DataNodeLimitExceeded": 15,
     "HostFilesFailing": 15,
     "DataNodeStale": 15,
+    "ErasureCodingTooWide": 15,
     "StoredBlocksUnreadable": 1,
     "BlockTransferFailing": 10,
     "BlocksBorrowed": 60,

@@ -9,6 +9,7 @@ use crate::decide::simulator::Simulator;
 use crate::decide::{Housekeeping, Reason, Step, decide, format};
 use crate::view::View;
 use crate::view::upgrade::{ImageAnswer, NextImage};
+use crate::view::workers::WorkersView;
 
 const DAY: Duration = Duration::from_secs(86_400);
 const RAISE: Option<Step> = Some(Step::RaiseFormat { to: Format::V4 });
@@ -60,6 +61,10 @@ fn the_format_is_raised_only_after_all_members_were_healthy_for_the_whole_time()
     prevents("an absent read replica", |view| view.members[3].server = None);
     prevents("an old read replica", |view| {
         servers(view).last().unwrap().supported_formats = FormatRange::default();
+    });
+    prevents("an old worker", |view| {
+        let pods = [("worker".to_owned(), view.members[0].pod.clone().unwrap())].into();
+        view.workers = Some(WorkersView { wanted: 1, pods, is_rolled_out: false, error: None });
     });
     prevents("a wanted rollback", |view| declare(view, ImageAnswer::Pending));
     prevents("an accepted rollback", |view| view.template_observed = false);

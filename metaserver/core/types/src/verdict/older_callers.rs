@@ -12,6 +12,7 @@ const ADDED: &[(Reason, Format)] = &[
     (Reason::HostFilesFailing, Format::V6),
     (Reason::CompleteTimeBehind, Format::V6),
     (Reason::UserLimitExceeded, Format::V6),
+    (Reason::ErasureCodingTooWide, Format::V6),
 ];
 
 /// Adds the problems that are newer than the format `known` to the security problems. Only there

@@ -2,6 +2,7 @@ mod balancer;
 mod disks;
 mod drains;
 mod eviction_api;
+mod groups;
 mod pools;
 mod properties;
 mod reports;

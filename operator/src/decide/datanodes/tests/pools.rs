@@ -1,5 +1,7 @@
 //! Pools that replace each other, and single DataNodes that are retired.
 
+use metafs_admin_api::PolicyInUse;
+
 use super::simulator::{ORDINALS, SLOTS, Simulator, blocks, leader, name};
 use crate::decide::datanodes::{new_settings, next};
 use crate::decide::{DataNodeStep, Step};
@@ -42,7 +44,12 @@ fn a_pool_that_is_put_back_is_in_service_before_its_successor_leaves() {
 #[test]
 fn the_message_says_what_a_decommission_waits_for() {
     type Change = fn(&mut DataNodesView);
-    let cases: [(Change, &str); 6] = [
+    let stripe: Change = |view| {
+        let policy = PolicyInUse { id: 4, name: "XOR".into(), data: 2, parity: 1 };
+        leader(view).redundancy.get_or_insert_default().policies.push(policy);
+    };
+    let cases: [(Change, &str); 7] = [
+        (stripe, "policy XOR need 3 DataNodes"),
         (|_| (), "is copying"),
         (|view| view.replication = 3, "Too few DataNodes remain: 2"),
         (|view| leader(view).datanodes[3].remaining_bytes = 9, "no room: only 1 of the 2"),

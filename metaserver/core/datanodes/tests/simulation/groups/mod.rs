@@ -6,4 +6,5 @@ mod locations;
 pub mod model;
 mod recovery;
 mod repairs;
+mod reserves;
 mod surplus;

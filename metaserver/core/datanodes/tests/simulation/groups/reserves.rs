@@ -1,0 +1,72 @@
+//! What the leader reports about the DataNodes that groups need.
+
+use metafs_datanodes::ReplicaState;
+use metafs_namespace::blocks::Block;
+use metafs_namespace::settings::Service;
+use metafs_types::Redundancy;
+
+use super::model::{STRIPING, with_group};
+use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::datanode::replica;
+
+fn after(cluster: &mut Cluster, seconds: u32) -> Redundancy {
+    cluster.run(seconds);
+    cluster.known().redundancy().unwrap()
+}
+
+/// The DataNodes that must keep their disks, and those that must keep running.
+fn needed(cluster: &mut Cluster, seconds: u32) -> (Vec<usize>, Vec<usize>) {
+    let known = after(cluster, seconds);
+    let (all, uuid) = (0..cluster.datanodes.len(), |at: &usize| &cluster.datanodes[*at].uuid);
+    (
+        all.clone().filter(|at| known.last_replicas.contains_key(uuid(at))).collect(),
+        all.filter(|at| known.groups_without_spare.contains_key(uuid(at))).collect(),
+    )
+}
+
+#[test]
+fn a_group_names_each_datanode_that_it_cannot_lose() {
+    let (mut cluster, id) = with_group(5);
+    let whole = after(&mut cluster, 2);
+    assert_eq!((whole.survives_two, whole.fewest_replicas), (true, None));
+    assert_eq!(Vec::from_iter(whole.policies.iter().map(|own| own.id)), [STRIPING.policy]);
+    cluster.datanodes[0].kill();
+    assert_eq!(needed(&mut cluster, DEAD_AFTER + 5), (vec![], vec![]));
+    let lacking = after(&mut cluster, 1);
+    assert_eq!((lacking.survives_two, lacking.fewest_replicas), (false, Some(4)));
+    cluster.set_service(&[1], Service::Decommission);
+    assert_eq!(needed(&mut cluster, 5), (vec![2, 3, 4], vec![]));
+    cluster.datanodes[1].kill();
+    assert_eq!(needed(&mut cluster, DEAD_AFTER + 5), (vec![2, 3, 4], vec![2, 3, 4]));
+    cluster.datanodes[2].kill();
+    assert_eq!(needed(&mut cluster, DEAD_AFTER + 5), (vec![0, 1, 2, 3, 4], vec![]));
+    cluster.delete(id);
+    assert_eq!(needed(&mut cluster, 5), (vec![], vec![]));
+    assert_eq!(after(&mut cluster, 1).policies, []);
+}
+
+#[test]
+fn restarts_use_up_the_spare_of_an_open_group_whose_writer_is_idle() {
+    let mut cluster = Cluster::new(6);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    let group = cluster.stored(id).unwrap().block.block;
+    for (id, datanode) in (id..).zip(&mut cluster.datanodes[..4]) {
+        datanode.store(replica(Block { id, ..group }, ReplicaState::BeingWritten));
+    }
+    for at in [0, 1] {
+        assert_eq!(needed(&mut cluster, 5), (vec![], vec![]));
+        cluster.datanodes[at].kill();
+        cluster.datanodes[at].is_down = false;
+    }
+    assert_eq!(needed(&mut cluster, 5), (vec![2, 3, 4], vec![2, 3, 4]));
+    assert_eq!(after(&mut cluster, 1).fewest_replicas, None);
+}
+
+#[test]
+fn two_racks_are_too_few_for_a_group_to_survive_one() {
+    let (mut cluster, _) = with_group(5);
+    cluster.set_racks("aaabb");
+    assert!(!after(&mut cluster, 20).survives_rack);
+    cluster.set_racks("aacbb");
+    assert!(after(&mut cluster, 20).survives_rack);
+}

@@ -1,0 +1,28 @@
+//! DataNodes that erasure-coded groups need.
+
+use metafs_admin_api::striping::GroupId;
+use metafs_admin_api::{NeededGroup, Redundancy};
+
+use super::simulator::{Simulator, leader};
+use crate::decide::datanodes::evictions::Evictions;
+use crate::decide::datanodes::needs::check_restart;
+
+#[test]
+fn a_group_without_a_spare_holds_restarts_and_evictions_that_keep_the_disks() {
+    for (open_file, expected) in [(Some("/a"), "file \"/a\""), (None, "blk_-9223372036854775792")] {
+        let mut view = Simulator::ready(3).view();
+        let id = GroupId::numbered(1).get();
+        let group = NeededGroup { id, open_file: open_file.map(str::to_owned) };
+        let mut known = Redundancy::default();
+        known.groups_without_spare.insert(leader(&mut view).datanodes[1].uuid.clone(), group);
+        leader(&mut view).redundancy = Some(known);
+        assert_eq!(check_restart(&view, &view.nodes[0]), Ok(()));
+        let evictions = Evictions::new(&view);
+        assert!(evictions.candidates.is_empty());
+        for hold in [check_restart(&view, &view.nodes[1]).unwrap_err(), evictions.hold.unwrap()] {
+            assert!(hold.message.contains(expected), "{hold:?}");
+        }
+        view.nodes[1].disruption_allowed = true;
+        assert_eq!(check_restart(&view, &view.nodes[1]), Ok(()));
+    }
+}
