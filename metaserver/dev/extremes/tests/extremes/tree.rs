@@ -206,7 +206,6 @@ impl Builder<'_> {
     }
 
     fn fill_bottom(&self) {
-        self.change(Mutation::SetEcPolicy { path: TOP.into(), policy: Some("replication".into()) });
         for number in 0..self.shape.width {
             self.put(format!("{TOP}/{0}/{0}", self.shape.numbered(number)));
             self.mkdirs("hdfs", &format!("/user/{number}/.Trash"));
@@ -214,6 +213,7 @@ impl Builder<'_> {
         // Another owner keeps the checks of whole trees from skipping this one.
         self.mkdirs("hdfs", "/r/t/foreign");
         self.put(format!("{TOP}/Inline"));
+        self.change(Mutation::SetEcPolicy { path: TOP.into(), policy: Some("replication".into()) });
         for number in 0..=self.shape.attributes {
             self.change(Mutation::SetXAttr {
                 path: TOP.into(),

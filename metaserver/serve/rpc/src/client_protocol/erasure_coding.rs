@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Instant;
 
 use metafs_datanodes::AdminState;
-use metafs_frontend::erasure_coding;
+use metafs_frontend::{erasure_coding, safe_mode};
 use metafs_namespace::erasure_coding::{Codec, EcPolicy, PolicyTable, TableChange};
 use metafs_namespace::features::ERASURE_CODING;
 use metafs_namespace::{Caller, ErrorKind, FsError, Mutation, path};
@@ -124,8 +124,12 @@ pub(super) async fn add(call: &mut Call<'_>, request: &[u8]) -> CallResult {
     call.require_superuser()?;
     let AddErasureCodingPoliciesRequestProto { ec_policies } = decode(request)?;
     check_count(ec_policies.len())?;
-    let format = call.read_active(|view, _| Ok(view.format())).await?;
-    format.require(Some(ERASURE_CODING)).map_err(FsError::from)?;
+    call.read_active(|view, _| {
+        view.format().require(Some(ERASURE_CODING)).map_err(FsError::from)?;
+        safe_mode::check_off(view, format_args!("Cannot add erasure coding policy"))?;
+        Ok(())
+    })
+    .await?;
     let caller = Caller::clone(&*call.caller()?);
     let (mut responses, mut names) = (Vec::new(), Vec::new());
     for mut policy in ec_policies {
