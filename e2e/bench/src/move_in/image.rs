@@ -83,7 +83,7 @@ pub fn file_body(file: u64, atime: i64) -> Body {
         holder: None,
         host: None,
         storage_policy: 0,
-        is_striped: false,
+        ec_policy: None,
     })
 }
 

@@ -30,7 +30,8 @@ impl From<Tally> for Counted {
 pub struct MoveOutBlocks {
     /// The object store has these.
     pub only_in_store: Counted,
-    /// Evictions that were ordered already, and blocks that are being cut back after a restore.
+    /// Evictions that were ordered already, blocks that are being cut back after a restore, and
+    /// groups that are on too few different DataNodes.
     pub unsettled: u64,
     /// Only dead or stale DataNodes have these, or none. They include blocks that are being written.
     pub missing: Counted,
@@ -207,14 +208,18 @@ impl fmt::Display for MoveOutObstacle {
             }
             Self::UnsettledAfterStop(count) => write!(
                 f,
-                "Blocks whose replicas must be cut back: {count}. HDFS would take them for corrupt. \
-                 Run `metactl move-out cancel`, and prepare again"
+                "Blocks whose replicas must be cut back, or spread over more DataNodes: {count}. \
+                 HDFS could not read them. Run `metactl move-out cancel`, and prepare again"
             ),
             Self::OnlyInStore(count) => {
                 write!(f, "Blocks that are only in the object store: {count}. {WAIT}")
             }
             Self::Unsettled(count) => {
-                write!(f, "Blocks that DataNodes still evict or cut back: {count}. {WAIT}")
+                write!(
+                    f,
+                    "Blocks that DataNodes still evict or cut back, and groups that need more \
+                 DataNodes: {count}. {WAIT}"
+                )
             }
             Self::MissingBlocks(count, accepted) => write!(
                 f,

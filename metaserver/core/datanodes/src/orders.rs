@@ -58,8 +58,8 @@ pub(crate) struct Leadership {
     pub missing: Vec<u64>,
     /// Likewise for the blocks that only the object store has.
     pub only_in_store: Vec<u64>,
-    /// Number of finished blocks whose replicas are being cut back to their length.
-    pub being_cut_back: u64,
+    /// Number of blocks that are being cut back, and of groups that a NameNode could not read yet.
+    pub unsettled: u64,
     /// DataNodes have blocks that are newer than the namespace.
     pub is_behind: bool,
     /// Valid only with a status.

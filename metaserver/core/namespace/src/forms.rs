@@ -27,7 +27,7 @@ use crate::features::{
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode, OpenFile, Striped};
-use crate::move_in::follow::{Edit, Edits};
+use crate::move_in::follow::{CodingEdit, Edit, Edits};
 use crate::move_in::hdfs_datanodes::HdfsDataNodes;
 use crate::move_in::hdfs_tokens::HdfsKey;
 use crate::move_in::{MoveIn, MoveOp};
@@ -91,15 +91,20 @@ form!(BackupSettings { 1 => s3, 2 => blocks since BLOCK_BACKUP });
 form!(BlockBackupSettings { 1 => s3, 2 => open_files_interval_seconds since OPEN_FILES_INTERVAL });
 form!(BlockPlace { 1 => s3 });
 form!(BlockOwner);
-form!(BlockPool { 1 => creation_time since MOVE_IN, 2 => held_through since MOVE_IN });
+form!(BlockPool {
+    1 => creation_time since MOVE_IN,
+    2 => held_through since MOVE_IN,
+    3 => last_hdfs_group since ERASURE_CODING,
+});
 form!(Census);
+form!(Box<CodingEdit>);
 form!(DatanodeSettings { 1 => listed since HOST_FILES });
 form!(Deletion { 1 => zone since ZONES });
 form!(Dentry);
 form!(Differences);
 form!(DirectoryBody { 1 => scheme since ERASURE_CODING });
 form!(EcPolicy);
-form!(Edit { 1 => host since WRITER_HOST });
+form!(Edit { 1 => host since WRITER_HOST, 2 => coding since ERASURE_CODING });
 form!(Edits { 1 => edits });
 form!(Box<Encryption>);
 form!(EventSettings);

@@ -3,6 +3,7 @@
 pub mod back;
 pub mod check;
 pub mod convert;
+mod ec_policies;
 pub mod edits;
 pub mod rehearsal;
 pub mod tokens;

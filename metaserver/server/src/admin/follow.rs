@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::{Extension, Json};
 use metafs_admin_api::{ErrorCode, Followed};
 use metafs_namespace::Op;
-use metafs_namespace::features::WRITER_HOST;
+use metafs_namespace::features::{ERASURE_CODING, WRITER_HOST};
 use metafs_namespace::follow::Edits;
 use metafs_namespace::move_in::{Obstacle, Phase};
 
@@ -36,6 +36,9 @@ pub async fn post(
         let (namespace_id, before) = (edits.namespace_id, followed.stopped);
         if !admin.node()?.format().has(WRITER_HOST) {
             edits.edits.iter_mut().for_each(|edit| edit.host = None);
+        }
+        if !admin.node()?.format().has(ERASURE_CODING) {
+            edits.edits.iter_mut().for_each(|edit| edit.coding = None);
         }
         let proposed = admin.propose(Op::Follow(edits)).await;
         followed = position(&admin, namespace_id).await?;

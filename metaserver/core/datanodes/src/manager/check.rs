@@ -142,7 +142,8 @@ impl Manager {
             },
         }
         let is_cut_back = recovered.is_some_and(|own| !own.block.is_being_written());
-        self.being_cut_back.set(id, is_cut_back && !self.findings.missing.contains(id));
+        let is_doubled = group.is_some_and(|group| group.depends_on_doubles(&holders));
+        self.unsettled.set(id, (is_cut_back || is_doubled) && !self.findings.missing.contains(id));
         if is_only_in_store {
             self.findings.missing.set(id, self.backup.fails_unreported(id));
             self.findings.under_replicated.set(id, tiered != Some(0));

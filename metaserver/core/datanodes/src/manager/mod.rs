@@ -111,8 +111,8 @@ pub struct Manager {
     highest: Counters,
     findings: Findings,
     held: Held,
-    /// Finished blocks whose replicas are being cut back.
-    being_cut_back: BlockSet,
+    /// Finished blocks whose replicas are being cut back, and groups that depend on doubles.
+    unsettled: BlockSet,
     write_offs: WriteOffs,
     /// Blocks with an accepted loss that this step has found whole.
     returned: Vec<Block>,
@@ -173,7 +173,7 @@ impl Manager {
             highest: Counters::default(),
             findings: Findings::default(),
             held: Held::default(),
-            being_cut_back: BlockSet::default(),
+            unsettled: BlockSet::default(),
             write_offs: WriteOffs::default(),
             returned: Vec::new(),
             forecast: None,
@@ -387,7 +387,7 @@ impl Manager {
                         let needs_check = !is_sound
                             || self.findings.has(id)
                             || self.write_offs.blocks.contains(id)
-                            || self.being_cut_back.contains(id)
+                            || self.unsettled.contains(id)
                             || stored.block.lost_from.is_some()
                             || stored.block.is_short()
                             || self.backup.concerns(&stored.block)
@@ -532,7 +532,7 @@ impl Manager {
             leadership.missing = missing.from(0).take(MAX_MISSING_LISTED).collect();
             let only_in_store = self.backup.only_in_store.from(0);
             leadership.only_in_store = only_in_store.take(MAX_MISSING_LISTED).collect();
-            leadership.being_cut_back = self.being_cut_back.len();
+            leadership.unsettled = self.unsettled.len();
             if is_behind && !leadership.is_behind {
                 tracing::error!(
                     blocks = future.len(),

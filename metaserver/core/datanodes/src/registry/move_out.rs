@@ -6,9 +6,11 @@ use std::time::Instant;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::move_out::Tally;
 use metafs_namespace::{Rows, RowsError, View};
+use metafs_types::striping::row_id;
 
 use super::Datanodes;
 use crate::rules::Holder;
+use crate::rules::groups::Group;
 use crate::state::State;
 
 /// The blocks that a NameNode would not find on the DataNodes.
@@ -18,7 +20,8 @@ pub struct AbsentBlocks {
     pub only_in_store: u64,
     /// The ids of the first ones.
     pub first_only_in_store: Vec<u64>,
-    /// Replicas that are being evicted, and blocks whose replicas are being cut back.
+    /// Replicas that are being evicted, blocks whose replicas are being cut back, and groups that
+    /// are on too few different DataNodes.
     pub unsettled: u64,
     pub missing: u64,
     /// The ids of the first ones.
@@ -43,6 +46,15 @@ impl State {
     /// Whether a DataNode that answers has a block that is being written.
     fn has_written(&self, block: &FileBlock, now: Instant) -> bool {
         let answers = |uuid| self.datanodes.get(uuid).is_some_and(|own| !own.is_stale(now));
+        if let Some(group) = Group::of(block) {
+            let mut holders = self.holders_of(block, now);
+            holders.retain(|own| !own.standing.is_stale);
+            let targets = block.pipeline.iter().flatten().filter(|to| answers(&to.datanode));
+            return targets.count() >= usize::from(group.striping.data)
+                || (block.has_unknown_pipeline
+                    && !group.is_lost_while_open(&holders)
+                    && !self.is_silent(block, now));
+        }
         let has = |own: &Holder| !own.standing.is_stale && own.rank(&block.block).is_some();
         block.pipeline.iter().flatten().any(|target| answers(&target.datanode))
             || (block.has_unknown_pipeline && self.holders_of(block, now).iter().any(has))
@@ -59,6 +71,17 @@ impl State {
     /// Whether a block counts as present only because of stale DataNodes.
     fn is_silent(&self, block: &FileBlock, now: Instant) -> bool {
         let mut holders = self.holders_of(block, now);
+        if let Some(group) = Group::of(block) {
+            let all = holders.clone();
+            holders.retain(|own| !own.standing.is_stale);
+            return match block.is_being_written() {
+                true => {
+                    let count = |holders: &[Holder]| group.begun(holders.iter()).count();
+                    count(&holders) < count(&all).min(group.striping.data.into())
+                }
+                false => group.is_readable(&all) && !group.is_readable(&holders),
+            };
+        }
         holders.retain(|own| match block.is_being_written() {
             true => own.rank(&block.block).is_some(),
             false => own.standing.is_live && own.is_good(&block.block),
@@ -102,7 +125,7 @@ impl Datanodes {
             self.state.read_slice(|state| {
                 next = state.replicas.scan_places(start, |storage, id| {
                     let is_found = storages.contains(&storage) && state.has_silent_version(id, now);
-                    ids.extend(is_found.then_some(id));
+                    ids.extend(is_found.then(|| row_id(id)));
                 });
             });
             for id in ids {
@@ -139,7 +162,7 @@ impl Datanodes {
         Some(AbsentBlocks {
             only_in_store,
             first_only_in_store: leadership.only_in_store.clone(),
-            unsettled: evicted.count() as u64 + leadership.being_cut_back,
+            unsettled: evicted.count() as u64 + leadership.unsettled,
             missing,
             first_missing: leadership.missing.clone(),
         })

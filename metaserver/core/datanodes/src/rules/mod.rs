@@ -156,9 +156,12 @@ pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holde
     let live = holders.iter().filter(|holder| holder.standing.is_live);
     let number = block_number(id);
     match live.map(|holder| holder.replica.generation_stamp).max() {
-        stamp if is_foreign(number, stamp.unwrap_or(0)) => Origin::Foreign,
-        Some(stamp) if is_future(pool, jumps, id, stamp) => Origin::Future(id, stamp),
+        stamp if is_foreign(id, stamp.unwrap_or(0)) => Origin::Foreign,
+        Some(stamp) if is_future(pool, jumps, id, stamp) && !is_random(id, stamp) => {
+            Origin::Future(id, stamp)
+        }
         _ if is_future(pool, jumps, id, 0) => Origin::Foreign,
+        _ if number <= LAST_RESERVED_BLOCK && number > pool.last_hdfs_group => Origin::Foreign,
         _ if pool.holds(id) => Origin::Held,
         _ if pool.gaps.iter().any(|gap| gap.contains(&number)) => Origin::Gap,
         _ if jump_over(jumps, number, |counters| counters.block).is_some() => Origin::Gap,
@@ -166,8 +169,16 @@ pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holde
     }
 }
 
-fn is_foreign(number: u64, stamp: u64) -> bool {
-    number <= LAST_RESERVED_BLOCK || number.max(stamp) >= IMPOSSIBLE
+fn is_foreign(id: u64, stamp: u64) -> bool {
+    let number = block_number(id);
+    id <= LAST_RESERVED_BLOCK || number == 0 || number.max(stamp) >= IMPOSSIBLE
+}
+
+/// Whether a negative id is a random one of Hadoop before 2.1. Each group uses up a stamp, so its
+/// number is never far ahead of its stamp.
+fn is_random(id: u64, stamp: u64) -> bool {
+    const MAX_LEAD: u64 = 1 << 40;
+    id.cast_signed() < 0 && block_number(id).saturating_sub(stamp) > MAX_LEAD
 }
 
 /// Whether the namespace has neither given out a block id or a generation stamp, nor given it up.
@@ -185,10 +196,10 @@ pub(crate) fn is_jumped_over(jumps: &[Jump], id: u64, stamp: u64) -> bool {
 
 /// Returns the highest id and generation stamp of the replicas that metafs can have written.
 pub(crate) fn highest<'a>(replicas: impl IntoIterator<Item = &'a Replica>) -> Counters {
-    let all = replicas
-        .into_iter()
-        .map(|r| Counters { block: block_number(r.block), stamp: r.generation_stamp });
-    all.filter(|at| !is_foreign(at.block, at.stamp)).fold(Counters::default(), Counters::max)
+    let all = replicas.into_iter().map(|replica| (replica.block, replica.generation_stamp));
+    all.filter(|&(id, stamp)| !is_foreign(id, stamp) && !is_random(id, stamp))
+        .map(|(id, stamp)| Counters { block: block_number(id), stamp })
+        .fold(Counters::default(), Counters::max)
 }
 
 fn spans_racks<'a>(mut holders: impl Iterator<Item = &'a Holder>) -> bool {

@@ -245,12 +245,22 @@ pub struct BlockPool {
     /// finalized; otherwise 0.
     #[serde(skip)]
     pub held_through: u64,
+    /// HDFS counts its groups from 1. This is the last number up to [`LAST_RESERVED_BLOCK`] that it
+    /// has given out. `last_block` covers the higher ones.
+    #[serde(skip)]
+    pub last_hdfs_group: u64,
 }
 
 impl BlockPool {
     /// Whether a block must stay on the DataNodes, even if no file has it or it has an object.
     pub fn holds(&self, block: u64) -> bool {
-        self.held_through != 0 && block <= self.held_through
+        self.held_through != 0 && crate::striping::block_number(block) <= self.held_through
+    }
+
+    /// Records that HDFS has given out the groups up to this number.
+    pub fn count_hdfs_group(&mut self, number: u64) {
+        self.last_hdfs_group = self.last_hdfs_group.max(number.min(LAST_RESERVED_BLOCK));
+        self.last_block = self.last_block.max(number);
     }
 }
 

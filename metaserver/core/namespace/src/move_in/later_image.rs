@@ -139,7 +139,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(Reply::Progress { done, more })
     }
 
-    /// Forgets what no backup contains. HDFS may have cancelled tokens in the skipped edits.
+    /// Forgets what an image may not replace. HDFS may have cancelled tokens in the skipped edits.
     fn forget_former_namespace(&mut self) -> Result<(), RowsError> {
         for prefix in [
             keys::DIFFERENCES_PREFIX,
@@ -151,6 +151,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         if self.row::<bool>(keys::HDFS_TOKENS_KEY)? == Some(true) {
             self.overlay.set_raw(keys::HDFS_TOKENS_KEY, None)?;
+        }
+        if self.follows_coding()? {
+            self.overlay.set_raw(keys::EC_POLICIES_KEY, None)?;
         }
         (self.state.next_inode, self.state.open_files) = (ROOT + 1, 0);
         (self.state.reap_roots, self.state.reap_from) = (0, u64::MAX);

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use crate::batch::Batch;
-use crate::blocks::BlockPool;
 use crate::blocks::block_ids::Counters;
+use crate::blocks::{BlockPool, LAST_RESERVED_BLOCK};
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::inode::MAX_NUMBER;
 use crate::keys;
@@ -141,7 +141,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         if let Some(obstacle) = record.own_obstacles().first() {
             return fail(ErrorKind::Io, obstacle.to_string());
         }
-        let pool = self.block_pool()?;
+        let mut pool = self.block_pool()?;
+        if reported.lead(Counters::of(&pool)) > 0
+            && pool.last_hdfs_group < LAST_RESERVED_BLOCK
+            && self.follows_coding()?
+        {
+            // The groups of missing edits become orphans, like their other blocks.
+            pool.gaps.insert(0, pool.last_hdfs_group + 1..=LAST_RESERVED_BLOCK);
+            pool.count_hdfs_group(LAST_RESERVED_BLOCK);
+        }
         self.set_block_pool(&BlockPool { held_through: pool.last_block, ..pool })?;
         // DataNodes obey the server with the highest transaction id.
         self.state.state_id_base = self.state.state_id_base.max(record.txid);

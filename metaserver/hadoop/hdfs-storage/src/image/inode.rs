@@ -48,8 +48,8 @@ pub struct File {
     pub host: Option<IpAddr>,
     /// HDFS's id of the policy; 0: none.
     pub storage_policy: u8,
-    /// Whether it is erasure coded.
-    pub is_striped: bool,
+    /// The id of its erasure coding policy. A file that has one has the replication 1.
+    pub ec_policy: Option<u8>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -124,8 +124,14 @@ impl Strings {
         name: Vec<u8>,
         stored: messages::File,
     ) -> Result<Inode, Problem> {
+        let (replication, ec_policy) = match (stored.block_type, stored.ec_policy.map(u8::try_from))
+        {
+            (0, None) => (stored.replication, None),
+            (1, Some(Ok(policy))) => (1, Some(policy)),
+            _ => return Err(invalid(id, "erasure coding policy")),
+        };
         let body = Body::File(File {
-            replication: stored.replication.try_into().map_err(|_| invalid(id, "replication"))?,
+            replication: replication.try_into().map_err(|_| invalid(id, "replication"))?,
             atime: stored.atime,
             // Old releases wrote 0, which a NameNode reads as 1.
             block_size: stored.block_size.max(1),
@@ -133,7 +139,7 @@ impl Strings {
             host: stored.writer.as_ref().and_then(|writer| writer.host.parse().ok()),
             holder: stored.writer.map(|writer| writer.holder),
             storage_policy: stored.storage_policy.try_into().map_err(|_| invalid(id, "policy"))?,
-            is_striped: stored.block_type != 0,
+            ec_policy,
         });
         let (acl, xattrs) = (self.acl(stored.acl)?, self.xattrs(id, stored.xattrs)?);
         Ok(Inode { acl, xattrs, ..self.plain(id, name, stored.permission, stored.mtime, body)? })

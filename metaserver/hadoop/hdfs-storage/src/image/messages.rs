@@ -1,5 +1,6 @@
 //! The protobuf messages of an image, with the fields that metafs reads or writes.
 
+use metafs_hadoop_proto::hdfs::ErasureCodingPolicyProto;
 use prost::Message;
 
 #[derive(Message)]
@@ -40,6 +41,14 @@ pub struct Info {
     pub txid: u64,
     #[prost(uint64, optional, tag = "7")]
     pub rolling_upgrade_start: Option<u64>,
+    #[prost(uint64, optional, tag = "8")]
+    pub last_group: Option<u64>,
+}
+
+#[derive(Message)]
+pub struct EcPolicies {
+    #[prost(message, repeated, tag = "1")]
+    pub list: Vec<ErasureCodingPolicyProto>,
 }
 
 #[derive(Message)]
@@ -106,6 +115,8 @@ pub struct File {
     pub storage_policy: u32,
     #[prost(uint32, tag = "11")]
     pub block_type: u32,
+    #[prost(uint32, optional, tag = "12")]
+    pub ec_policy: Option<u32>,
 }
 
 /// A version of a block.

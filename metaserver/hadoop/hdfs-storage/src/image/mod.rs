@@ -20,6 +20,7 @@ use std::ops::RangeInclusive;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use metafs_hadoop_proto::hdfs::ErasureCodingPolicyProto;
 use prost::Message;
 
 pub use self::inode::{AclEntry, AclKind, Body, Directory, File, Inode, XAttr, XAttrNamespace};
@@ -86,6 +87,8 @@ pub struct Info {
     /// The last transaction that the image contains.
     pub txid: u64,
     pub last_block: u64,
+    /// The id of the last group of a striped file. Hadoop 2 has none.
+    pub last_group: Option<u64>,
     pub last_stamp: u64,
     /// Blocks with a lower generation stamp have random ids.
     pub legacy_stamp_limit: u64,
@@ -164,6 +167,7 @@ impl Image {
             namespace_id: info.namespace_id,
             txid: info.txid,
             last_block: info.last_block,
+            last_group: info.last_group,
             last_stamp: info.last_stamp,
             legacy_stamp_limit: info.legacy_stamp_limit,
             is_rolling_upgrade: info.rolling_upgrade_start.is_some(),
@@ -205,6 +209,15 @@ impl Image {
         let caches = self.section("CACHE_MANAGER").next::<CachesHead>(USUAL_RECORD);
         let caches = caches.map_err(|problem| self.error(problem))?.unwrap_or_default();
         Ok(Counts { cache_pools: caches.pools.into(), cache_directives: caches.directives.into() })
+    }
+
+    /// The erasure coding policies. A built-in one has only its id and its state.
+    ///
+    /// # Errors
+    /// If the section is damaged.
+    pub fn ec_policies(&self) -> Result<Vec<ErasureCodingPolicyProto>, ImageError> {
+        let policies = self.section("ERASURE_CODING").next::<messages::EcPolicies>(USUAL_RECORD);
+        Ok(policies.map_err(|problem| self.error(problem))?.unwrap_or_default().list)
     }
 
     /// The error for records that contradict each other.

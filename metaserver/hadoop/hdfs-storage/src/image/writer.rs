@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::io::{self, ErrorKind, Write};
 use std::sync::Arc;
 
+use metafs_hadoop_proto::hdfs::ErasureCodingPolicyProto;
 use prost::Message;
 
 use super::inode::STORAGE_POLICY;
@@ -82,6 +83,14 @@ impl<W: Write> Writer<W> {
         self.put("FILES_UNDERCONSTRUCTION", &messages::OpenFile { id, path })
     }
 
+    /// Adds the erasure coding policies. Without any, the image has no such section.
+    pub fn ec_policies(&mut self, list: Vec<ErasureCodingPolicyProto>) -> io::Result<()> {
+        if list.is_empty() {
+            return Ok(());
+        }
+        self.put("ERASURE_CODING", &messages::EcPolicies { list })
+    }
+
     /// Ends the image. `snapshottable` has the directories that allow snapshots.
     pub fn finish(mut self, info: &Info, snapshottable: &[u64]) -> io::Result<W> {
         if self.remaining > 0 || info.is_rolling_upgrade {
@@ -93,6 +102,7 @@ impl<W: Write> Writer<W> {
             last_stamp: info.last_stamp,
             legacy_stamp_limit: info.legacy_stamp_limit,
             last_block: info.last_block,
+            last_group: info.last_group,
             txid: info.txid,
             rolling_upgrade_start: None,
         };
@@ -154,13 +164,11 @@ impl<W: Write> Writer<W> {
         let mut packed = messages::Inode { id, name, ..Default::default() };
         match body {
             Body::File(file)
-                if !file.is_striped
-                    && file.replication <= MAX_REPLICATION
-                    && file.block_size <= MAX_BLOCK_SIZE =>
+                if file.replication <= MAX_REPLICATION && file.block_size <= MAX_BLOCK_SIZE =>
             {
                 packed.kind = 1;
                 packed.file = Some(messages::File {
-                    replication: file.replication.into(),
+                    replication: if file.ec_policy.is_some() { 0 } else { file.replication.into() },
                     mtime,
                     atime: file.atime,
                     block_size: file.block_size,
@@ -173,7 +181,8 @@ impl<W: Write> Writer<W> {
                     acl,
                     xattrs: self.pack_xattrs(xattrs)?,
                     storage_policy: file.storage_policy.into(),
-                    block_type: 0,
+                    block_type: file.ec_policy.is_some().into(),
+                    ec_policy: file.ec_policy.map(u32::from),
                 });
             }
             Body::Directory(directory) => {

@@ -3,6 +3,7 @@
 use metafs_hdfs_storage::image::{self, AclKind, Info, MAX_BLOCK_SIZE};
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
 use metafs_namespace::blocks::{Block, FileBlock, LAST_RESERVED_BLOCK};
+use metafs_namespace::erasure_coding::policy_xattr;
 use metafs_namespace::inode::{Body, FileBody, Inode, ROOT};
 use metafs_namespace::snapshots::DOT_SNAPSHOT;
 use metafs_namespace::storage_policy::StoragePolicy;
@@ -11,6 +12,7 @@ use metafs_namespace::xattr::{XAttrName, XAttrNamespace};
 
 use super::{Obstacle, versions};
 use crate::check::obstacle::{self, XattrUse};
+use crate::ec_policies::{ERASURE_CODING, is_counted_group};
 
 /// With them and all blocks, an inode stays below what the reader of images accepts.
 const MAX_XATTR_BYTES: usize = 3 << 20;
@@ -46,6 +48,7 @@ impl Whole {
             (Obstacle::ReservedName, inode.name == DOT_SNAPSHOT || is_dot_reserved),
             (Obstacle::ReservedXattr, xattrs.iter().any(is_reserved)),
             (Obstacle::LargeXattrs, xattr_bytes > MAX_XATTR_BYTES),
+            (Obstacle::ErasureCoding, inode.ec_policy().is_some() && layout > ERASURE_CODING),
             (Obstacle::Nvdimm, uses_nvdimm && layout > versions::NVDIMM),
             (
                 Obstacle::ProvidedQuota,
@@ -66,8 +69,11 @@ impl Whole {
         let length = blocks.iter().fold(0, |sum, it| it.block.length.saturating_add(sum));
         let finished = blocks.len().saturating_sub(usize::from(file.lease.is_some()));
         let is_counted = |FileBlock { block, .. }: &FileBlock| {
-            (LAST_RESERVED_BLOCK + 1..=info.last_block).contains(&block.id)
-                && block.generation_stamp <= info.last_stamp
+            let has_id = match file.striping() {
+                Some(_) => is_counted_group(block.id, info),
+                None => (LAST_RESERVED_BLOCK + 1..=info.last_block).contains(&block.id),
+            };
+            has_id && block.generation_stamp <= info.last_stamp
         };
         if blocks.len() != inode.block_count() as usize || length != file.length {
             Some("has another length than its blocks")
@@ -81,7 +87,11 @@ impl Whole {
     }
 
     /// It names every field, so that a new one cannot be forgotten here.
-    pub fn convert(self) -> image::Inode {
+    pub fn convert(mut self, layout: i32) -> image::Inode {
+        if self.inode.is_directory() && layout <= ERASURE_CODING {
+            self.xattrs
+                .extend(self.inode.scheme().map(|it| (policy_xattr(), it.to_xattr().into())));
+        }
         let Inode {
             id,
             name,
@@ -118,7 +128,7 @@ impl Whole {
                     host: lease.as_ref().and_then(|open| open.host),
                     holder: lease.map(|open| open.holder.into_string()),
                     storage_policy,
-                    is_striped: striped.is_some(),
+                    ec_policy: striped.map(|it| it.striping.policy),
                 })
             }
             Body::Directory(directory) => {

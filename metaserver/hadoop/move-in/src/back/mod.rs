@@ -14,15 +14,19 @@ use std::fs::File;
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
 
+use metafs_hadoop_proto::hdfs::ErasureCodingPolicyProto;
 use metafs_hdfs_storage::directory::{DirectoryError, Version};
 use metafs_hdfs_storage::image::{ImageError, Info, Writer};
 use metafs_hdfs_storage::new_directory::{self, NewDirectory, NewDirectoryError, Verified};
 use metafs_namespace::blocks::{BlockPool, LAST_RESERVED_BLOCK};
+use metafs_namespace::erasure_coding::PolicyTable;
 use metafs_namespace::export::ExportError;
+use metafs_namespace::striping::GroupId;
 use metafs_namespace::{Rows, RowsError, keys};
 
 pub use self::obstacle::{Obstacle, Obstacles};
 pub use self::versions::layout_of;
+use crate::ec_policies::{self, ERASURE_CODING};
 use crate::rehearsal::{Loader, RowFile};
 
 #[derive(Debug, thiserror::Error)]
@@ -144,6 +148,7 @@ pub fn write(
     let (image, written) = output.write_image(target.txid, |out| {
         let mut writer = Writer::new(out, target.layout_version).map_err(walk::not_written)?;
         let walked = walk::walk(&source, &mut writer, &mut |it| progress(format!("wrote {it}")))?;
+        writer.ec_policies(source.ec_policies.clone()).map_err(walk::not_written)?;
         writer.finish(&source.info, &walked.snapshottable).map_err(walk::not_written)?;
         Ok::<_, BackError>(walked.written)
     })?;
@@ -185,6 +190,7 @@ struct Source<'a> {
     next_inode: u64,
     version: Version,
     info: Info,
+    ec_policies: Vec<ErasureCodingPolicyProto>,
     scratch: &'a Path,
 }
 
@@ -212,17 +218,23 @@ impl<'a> Source<'a> {
             let reason = "a NameNode cannot continue with these counters, or this namespace id";
             return Err(BackError::Refused(reason.into()));
         }
+        let (key, has_groups) = (keys::EC_POLICIES_KEY, layout_version <= ERASURE_CODING);
+        let table = rows.get(key)?.filter(|_| has_groups);
+        let table = table.map(|value| keys::decode::<PolicyTable>(key, &value)).transpose()?;
+        let ec_policies =
+            table.into_iter().flat_map(|it| it.entries).map(ec_policies::stored).collect();
         let info = Info {
             namespace_id: pool.namespace_id,
             txid,
             last_block: pool.last_block,
+            last_group: has_groups.then_some(GroupId::numbered(pool.last_block).get()),
             last_stamp: pool.last_generation_stamp,
             ..Info::default()
         };
         let BlockPool { namespace_id, cluster_id, pool_id, creation_time, .. } = pool;
         let version =
             Version { namespace_id, cluster_id, pool_id, creation_time, layout: layout_version };
-        Ok(Self { rows, next_inode, version, info, scratch })
+        Ok(Self { rows, next_inode, version, info, ec_policies, scratch })
     }
 }
 

@@ -27,6 +27,11 @@ pub enum Obstacle {
     Nvdimm,
     #[error("Images before Hadoop 3.2 cannot have a quota for the type PROVIDED. Clear it")]
     ProvidedQuota,
+    #[error(
+        "Hadoop 2 has no erasure coding. Run `hdfs ec -unsetPolicy` on each directory, and then \
+         replace each striped file by a copy"
+    )]
+    ErasureCoding,
 }
 
 /// The number of inodes with each obstacle, and the first ones, by their paths or ids.

@@ -26,6 +26,7 @@ pub(super) fn verify(
     // The seal hides the layout version in that file.
     same("VERSION", &source.version, &Version { layout: image.layout, ..directory.version })?;
     same("the record of the counters", source.info, image.info)?;
+    same("the list of erasure coding policies", &source.ec_policies, &image.ec_policies()?)?;
     let mut comparison = Comparison {
         image: &image,
         entries: &mut image.entries(),

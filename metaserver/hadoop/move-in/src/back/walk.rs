@@ -212,7 +212,7 @@ impl Walk<'_> {
             written.directory_access_times += u64::from(inode.atime != 0);
             snapshottable.extend(inode.is_snapshottable().then_some(inode.id));
         }
-        self.out.inode(whole.convert())
+        self.out.inode(whole.convert(self.source.version.layout))
     }
 }
 

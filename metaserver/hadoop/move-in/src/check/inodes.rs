@@ -88,10 +88,10 @@ pub(super) fn remarks(inode: &Inode, info: &Info, found: &mut dyn FnMut(Remark))
     let policy = match &inode.body {
         Body::File(file) => {
             obstacles.extend(obstacle::file(file.replication.into(), file.blocks.len()).err());
-            obstacles.extend(match file.is_striped {
-                true => Some(Obstacle::ErasureCoding),
-                false => blocks(&file.blocks, info).err(),
-            });
+            // The file says whether a negative id is that of a group, or a random one.
+            if file.ec_policy.is_none() {
+                obstacles.extend(blocks(&file.blocks, info).err());
+            }
             file.storage_policy
         }
         Body::Directory(directory) => {

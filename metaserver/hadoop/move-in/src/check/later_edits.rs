@@ -36,7 +36,9 @@ pub(super) fn check(
         };
         progress(format!("checking edit {}", batch.first_txid));
         for (id, edit) in (batch.first_txid..).zip(&batch.edits).filter(|(id, _)| *id > txid) {
-            let Change::Unsupported(reason) = &edit.change else { continue };
+            let (Change::Unsupported(reason), None) = (&edit.change, &edit.coding) else {
+                continue;
+            };
             finding.count += 1;
             if finding.examples.len() < MAX_EXAMPLES {
                 let problem = reason.split(". ").next().unwrap_or(reason);

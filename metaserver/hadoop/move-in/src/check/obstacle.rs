@@ -17,6 +17,7 @@ pub const LAZY_PERSIST: u8 = 15;
 #[error("{}. {}", self.problem(), self.remedy())]
 pub enum Obstacle {
     ErasureCoding,
+    EcPolicy,
     EncryptionZone,
     InvalidKey,
     SymbolicLink,
@@ -61,9 +62,15 @@ impl Obstacle {
         match self {
             Self::ErasureCoding => (
                 "ErasureCoding",
-                "metafs has no erasure coding",
-                "Run `hdfs ec -unsetPolicy` on each directory, and then replace each \
-                 erasure-coded file by a copy",
+                "Erasure coding needs an import with format version 6",
+                "Raise the cluster's format",
+            ),
+            Self::EcPolicy => (
+                "ErasureCodingPolicy",
+                "An erasure coding policy needs the codec rs, rs-legacy or xor, at most 16 blocks, \
+                 and cells below 32 MiB",
+                "Unset each other policy, and replace its files by copies. If such a policy is the \
+                 newest one, also add a valid one with `hdfs ec -addPolicies`",
             ),
             Self::EncryptionZone => (
                 "EncryptionZone",
@@ -136,10 +143,10 @@ impl Obstacle {
 
 /// What becomes of an xattr.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum XattrUse {
+pub enum XattrUse<'v> {
     Keep,
-    /// The erasure coding policy `replication`, which says what metafs always does.
-    Drop,
+    /// The name of a directory's erasure coding policy.
+    Scheme(&'v str),
     /// HDFS stores a directory's storage policy as an xattr.
     StoragePolicy(Option<StoragePolicy>),
 }
@@ -205,8 +212,8 @@ pub fn storage_policy(id: u8) -> Result<Option<StoragePolicy>, Obstacle> {
 }
 
 /// # Errors
-/// [`Obstacle::InvalidKey`], [`Obstacle::ErasureCoding`], those of [`storage_policy`].
-pub fn xattr(name: &XAttrName, value: &[u8]) -> Result<XattrUse, Obstacle> {
+/// [`Obstacle::InvalidKey`], [`Obstacle::EcPolicy`], those of [`storage_policy`].
+pub fn xattr<'v>(name: &XAttrName, value: &'v [u8]) -> Result<XattrUse<'v>, Obstacle> {
     match (name.namespace, name.name.as_str()) {
         (XAttrNamespace::Raw, ZONE_XATTR) if ZoneKey::from_xattr(value).is_none() => {
             Err(Obstacle::InvalidKey)
@@ -216,8 +223,8 @@ pub fn xattr(name: &XAttrName, value: &[u8]) -> Result<XattrUse, Obstacle> {
         }
         // The value is the policy's name, after its length.
         (XAttrNamespace::System, "hdfs.erasurecoding.policy") => {
-            unless(value == b"\0\0\0\x0breplication", Obstacle::ErasureCoding)?;
-            Ok(XattrUse::Drop)
+            let name = value.get(4..).and_then(|name| str::from_utf8(name).ok());
+            name.map(XattrUse::Scheme).ok_or(Obstacle::EcPolicy)
         }
         (XAttrNamespace::System, "hsm.block.storage.policy.id") => {
             storage_policy(value.first().copied().unwrap_or(0)).map(XattrUse::StoragePolicy)
@@ -263,8 +270,8 @@ mod tests {
             ("user.hdfs.erasurecoding.policy", &b"x"[..], Ok(XattrUse::Keep)),
             ("raw.hdfs.crypto.encryption.zone", b"x", Err(Obstacle::InvalidKey)),
             ("raw.hdfs.crypto.file.encryption.info", b"x", Err(Obstacle::InvalidKey)),
-            (coding, b"\0\0\0\x0cRS-6-3-1024k", Err(Obstacle::ErasureCoding)),
-            (coding, b"\0\0\0\x0breplication", Ok(XattrUse::Drop)),
+            (coding, b"\0\0\0\x0cRS-6-3-1024k", Ok(XattrUse::Scheme("RS-6-3-1024k"))),
+            (coding, b"\0", Err(Obstacle::EcPolicy)),
             (policy, &[2], Ok(XattrUse::StoragePolicy(Some(StoragePolicy::Cold)))),
             (policy, &[LAZY_PERSIST], Ok(XattrUse::StoragePolicy(None))),
             (policy, &[1], Err(Obstacle::ProvidedStorage)),

@@ -15,14 +15,12 @@ pub struct Running {
 }
 
 impl Running {
-    /// Takes the beans `NameNodeInfo`, `FSNamesystemState` and `ECBlockGroupsState`. Hadoop 2 lacks
-    /// the last one.
-    pub fn of(info: &Value, state: &Value, erasure_coding: &Value) -> Self {
+    /// Takes the beans `NameNodeInfo` and `FSNamesystemState`.
+    pub fn of(info: &Value, state: &Value) -> Self {
         let has = |count: &Value| count.as_u64().is_some_and(|count| count > 0);
         let facts = [
             (info["UpgradeFinalized"] == false, Obstacle::UnfinalizedUpgrade),
             (info["RollingUpgradeStatus"].is_object(), Obstacle::RollingUpgrade),
-            (has(&erasure_coding["TotalECBlockGroups"]), Obstacle::ErasureCoding),
         ];
         let obstacles = facts.into_iter().filter_map(|(applies, it)| applies.then_some(it));
         Self {
@@ -68,7 +66,7 @@ mod tests {
     fn what_has_happened_since_the_image_is_reported() {
         let found = |bean: &Value, txid| {
             let mut findings = Findings::default();
-            Running::of(bean, bean, bean).check(txid, &mut findings);
+            Running::of(bean, bean).check(txid, &mut findings);
             findings
         };
         let quiet = json!({"JournalTransactionInfo": r#"{"LastAppliedOrWrittenTxId":"9"}"#});
@@ -78,7 +76,6 @@ mod tests {
         for (bean, obstacle) in [
             (json!({"UpgradeFinalized": false}), Obstacle::UnfinalizedUpgrade),
             (json!({"RollingUpgradeStatus": {"startTime": 1}}), Obstacle::RollingUpgrade),
-            (json!({"TotalECBlockGroups": 1}), Obstacle::ErasureCoding),
         ] {
             assert_eq!(found(&bean, 8).obstacles, [Finding::from(obstacle)]);
         }

@@ -44,7 +44,7 @@ pub struct Counts {
     pub open_files: u64,
     pub blocks: u64,
     pub snapshots: u64,
-    /// Blocks with more than three replicas.
+    /// Blocks with more than three replicas, and groups.
     #[serde(skip)]
     pub blocks_with_more_replicas: u64,
     /// Names, ACLs and xattrs.
@@ -156,7 +156,7 @@ impl Survey {
                 counts.files += 1;
                 counts.open_files += u64::from(file.holder.is_some());
                 counts.blocks += file.blocks.len() as u64;
-                if file.replication > 3 {
+                if file.replication > 3 || file.ec_policy.is_some() {
                     counts.blocks_with_more_replicas += file.blocks.len() as u64;
                 }
             }

@@ -31,8 +31,8 @@ fn summary(findings: &[Finding]) -> Vec<String> {
 }
 
 #[test]
-fn erasure_coding_and_links_are_found_with_their_paths() {
-    let expected = ["ErasureCoding 2 /striped /striped/file", "SymbolicLink 1 /links/link"];
+fn links_are_found_with_their_paths_and_striped_files_pass() {
+    let expected = ["SymbolicLink 1 /links/link"];
     assert_eq!(summary(&survey(&sample("obstacles")).unwrap().findings.obstacles), expected);
 }
 
@@ -41,7 +41,7 @@ fn obstacles_that_are_newer_than_the_image_are_found_in_the_edits() {
     let is_old = |name: &str| !name.starts_with("fsimage") || name.contains("_0000000000000000000");
     let obstacles = survey(copy_of("obstacles", is_old).path()).unwrap().findings.obstacles;
     let [found] = &summary(&obstacles)[..] else { panic!("{obstacles:?}") };
-    for expected in ["UnsupportedEdit", "no symbolic links", "no erasure coding"] {
+    for expected in ["UnsupportedEdit 1 ", "no symbolic links"] {
         assert!(found.contains(expected), "{found}");
     }
     // A NameNode has no edits from its time as a standby.

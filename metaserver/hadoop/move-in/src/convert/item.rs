@@ -6,14 +6,44 @@ use metafs_hdfs_storage::image::{self, AclKind, Body, Info};
 use metafs_namespace::acl::{AclEntry, AclScope, AclType};
 use metafs_namespace::blocks::{Block, FileBlock, RECOVERY_HOLDER, Recovery};
 use metafs_namespace::build::{Attributes, Item};
-use metafs_namespace::inode::{FileBody, OpenFile};
+use metafs_namespace::erasure_coding::{EcPolicy, PolicyTable, REPLICATION, Scheme};
+use metafs_namespace::inode::{FileBody, OpenFile, Striped};
 use metafs_namespace::storage_type::StorageType;
 use metafs_namespace::xattr::{XAttrName, XAttrNamespace};
 
 use super::Flaw;
 use crate::check::obstacle::{self, Obstacle, XattrUse};
+use crate::ec_policies::is_counted_group;
 
 const RECOVERY: Recovery = Recovery { stamp: None, truncates: false };
+
+/// What the inodes of an image refer to.
+pub struct Context {
+    pub info: Info,
+    /// The error says why no file can be striped.
+    pub policies: Result<PolicyTable, Obstacle>,
+}
+
+impl Context {
+    fn policy(&self, file: &image::File) -> Result<Option<EcPolicy>, Obstacle> {
+        let Some(id) = file.ec_policy else { return Ok(None) };
+        let table = self.policies.as_ref().map_err(|obstacle| *obstacle)?;
+        Ok(Some(table.get(id).ok_or(Obstacle::EcPolicy)?.policy))
+    }
+
+    fn scheme(&self, directory: &image::Inode) -> Result<Option<Scheme>, Obstacle> {
+        for xattr in &directory.xattrs {
+            if let XattrUse::Scheme(name) = obstacle::xattr(&xattr_name(xattr), &xattr.value)? {
+                return match &self.policies {
+                    Ok(table) => table.scheme(name).map(Some).ok_or(Obstacle::EcPolicy),
+                    Err(_) if name == REPLICATION => Ok(None),
+                    Err(obstacle) => Err(*obstacle),
+                };
+            }
+        }
+        Ok(None)
+    }
+}
 
 /// How much of a file counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,11 +65,20 @@ pub fn length(inode: &image::Inode) -> u64 {
 /// The id of the block that a client writes.
 ///
 /// An image does not say whether the last block of an open file is complete. One that is full
-/// counts as complete, because an append then continues with a new block.
-pub fn written_block(inode: &image::Inode) -> Option<u64> {
+/// counts as complete, because an append then continues with a new block. So does a group that ends
+/// inside a stripe: only its writer's last bytes do that, and a recovery would cut them off.
+pub fn written_block(inode: &image::Inode, context: &Context) -> Option<u64> {
     let Body::File(file) = &inode.body else { return None };
     let last = file.blocks.last().filter(|_| file.holder.is_some())?;
-    (last.length < file.block_size).then_some(last.id)
+    let is_written = match context.policy(file).ok()? {
+        None => last.length < file.block_size,
+        Some(EcPolicy { striping, .. }) => {
+            let recovers = file.holder.as_ref().is_some_and(|it| it.starts_with(RECOVERY_HOLDER));
+            last.length < striping.capacity(file.block_size)
+                && (recovers || last.length.is_multiple_of(striping.stripe()))
+        }
+    };
+    is_written.then_some(last.id)
 }
 
 pub fn name(id: u64, bytes: &[u8]) -> Result<&str, Flaw> {
@@ -50,7 +89,7 @@ pub fn name(id: u64, bytes: &[u8]) -> Result<&str, Flaw> {
     Ok(name)
 }
 
-pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, Flaw> {
+pub fn item(inode: &image::Inode, extent: Extent, context: &Context) -> Result<Item, Flaw> {
     let stops = |obstacle| Flaw::Obstacle(inode.id, obstacle);
     match &inode.body {
         Body::Symlink => Err(stops(Obstacle::SymbolicLink)),
@@ -58,10 +97,13 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
             let attributes = attributes(inode, 0, directory.storage_policy).map_err(stops)?;
             let by_type = directory.type_quotas.iter();
             let by_type = by_type.filter_map(|(kind, quota)| Some((storage_type(*kind)?, *quota)));
-            Ok(Item::directory(attributes, (directory.quota, directory.space_quota), by_type))
+            let item =
+                Item::directory(attributes, (directory.quota, directory.space_quota), by_type);
+            Ok(item.with_scheme(context.scheme(inode).map_err(stops)?))
         }
         Body::File(file) => {
-            check_blocks(file, info).map_err(stops)?;
+            let striped = context.policy(file).map_err(stops)?.map(Striped::of);
+            check_blocks(inode.id, file, &context.info)?;
             let attributes = attributes(inode, file.atime, file.storage_policy).map_err(stops)?;
             let (length, lease, blocks) = match extent {
                 Extent::Live => {
@@ -71,7 +113,11 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
                         .map(|it| lease(inode.id, it, file.host))
                         .transpose()?;
                     let recovers = lease.as_ref().is_some_and(|it| &*it.holder == RECOVERY_HOLDER);
-                    (length(inode), lease, blocks(&file.blocks, written_block(inode), recovers))
+                    (
+                        length(inode),
+                        lease,
+                        blocks(&file.blocks, written_block(inode, context), recovers),
+                    )
                 }
                 Extent::Saved { length, abandoned_block } => {
                     let mut start = 0_u64;
@@ -86,7 +132,7 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
             let (replication, block_size) = (file.replication, file.block_size);
             Item::file(
                 attributes,
-                FileBody { length, replication, block_size, lease, striped: None },
+                FileBody { length, replication, block_size, lease, striped },
                 blocks,
             )
             .map_err(|error| match Flaw::from(error) {
@@ -97,13 +143,14 @@ pub fn item(inode: &image::Inode, extent: Extent, info: &Info) -> Result<Item, F
     }
 }
 
-fn check_blocks(file: &image::File, info: &Info) -> Result<(), Obstacle> {
-    if file.is_striped {
-        return Err(Obstacle::ErasureCoding);
-    }
-    obstacle::file(file.replication.into(), file.blocks.len())?;
-    file.blocks.iter().try_for_each(|block| {
-        obstacle::block(block.id, block.stamp, info.last_block, info.legacy_stamp_limit)
+fn check_blocks(id: u64, file: &image::File, info: &Info) -> Result<(), Flaw> {
+    let stops = |obstacle| Flaw::Obstacle(id, obstacle);
+    obstacle::file(file.replication.into(), file.blocks.len()).map_err(stops)?;
+    file.blocks.iter().try_for_each(|block| match file.ec_policy {
+        None => obstacle::block(block.id, block.stamp, info.last_block, info.legacy_stamp_limit)
+            .map_err(stops),
+        Some(_) if is_counted_group(block.id, info) => Ok(()),
+        Some(_) => Err(Flaw::Inode(id, format!("HDFS has no group {}", block.id.cast_signed()))),
     })
 }
 

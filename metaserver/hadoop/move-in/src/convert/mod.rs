@@ -19,17 +19,19 @@ use metafs_hdfs_storage::image::{Body, Image, ImageError, Inode, Parents, ROOT};
 use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::build::{Builder, Item, Sink};
 use metafs_namespace::export::{Header, Writer};
-use metafs_namespace::features::{MOVE_IN, WRITER_HOST, ZONES};
+use metafs_namespace::features::{ERASURE_CODING, MOVE_IN, WRITER_HOST, ZONES};
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::move_in::MoveIn;
+use metafs_namespace::striping::block_number;
 use metafs_namespace::{Format, RowsError};
 use metafs_sort::Sorter;
 
 use self::ahead::ahead;
-use self::item::Extent;
+use self::item::{Context, Extent};
 use self::snapshots::{Past, Records};
 use self::tree::{Place, Tree};
 use crate::check::obstacle::Obstacle;
+use crate::ec_policies;
 
 /// Bytes in which rows are sorted.
 const SORT_MEMORY: usize = 96 << 20;
@@ -129,7 +131,7 @@ pub fn export(
     let parents = image.parents()?;
     let format = if format.has(WRITER_HOST) { WRITER_HOST.format } else { MOVE_IN.format };
     let mut rows = Rows(Sorter::with_thread(SORT_MEMORY, scratch.to_owned()));
-    let converted = add_identity(directory, &image, &mut rows)
+    let converted = add_identity(directory, &image, format, &mut rows)
         .and_then(|()| Conversion { image: &image, parents: &parents, format, progress }.run(rows));
     let written = converted.and_then(|(rows, summary)| write(rows, summary, format, progress, out));
     written.or_else(|flaw| Err(explain(flaw, &image, &parents)?))
@@ -166,7 +168,8 @@ fn check_origin(
         let place = path.display().to_string();
         return Err(ConvertError::Obstacle { place, obstacle: Obstacle::of_upgrade(&path) });
     }
-    let counters = [image.last_inode, info.last_block, info.last_stamp];
+    let last_group = info.last_group.map_or(0, block_number);
+    let counters = [image.last_inode, last_group, info.last_block, info.last_stamp];
     let reason = if !image.unknown_sections.is_empty() {
         format!("metafs does not know its sections {:?}", image.unknown_sections)
     } else if origin.is_some_and(|(it, _)| info.namespace_id != it.version.namespace_id) {
@@ -210,9 +213,14 @@ impl Sink for Rows {
 }
 
 /// Adds the rows by which DataNodes recognise the cluster, and with which it starts to follow.
-fn add_identity(directory: &NameDirectory, image: &Image, rows: &mut Rows) -> Result<(), Flaw> {
+fn add_identity(
+    directory: &NameDirectory,
+    image: &Image,
+    format: Format,
+    rows: &mut Rows,
+) -> Result<(), Flaw> {
     let version = directory.version.clone();
-    let pool = BlockPool {
+    let mut pool = BlockPool {
         namespace_id: version.namespace_id,
         cluster_id: version.cluster_id,
         pool_id: version.pool_id,
@@ -221,6 +229,9 @@ fn add_identity(directory: &NameDirectory, image: &Image, rows: &mut Rows) -> Re
         last_generation_stamp: image.info.last_stamp,
         ..BlockPool::default()
     };
+    if let Some(last) = image.info.last_group.filter(|_| format.has(ERASURE_CODING)) {
+        pool.count_hdfs_group(block_number(last));
+    }
     rows.put(keys::BLOCK_POOL_KEY, &keys::encode(&pool)?)?;
     let record = MoveIn::at_image(image.info.txid, image.last_inode + 1);
     rows.put(keys::MOVE_IN_KEY, &keys::encode(&record)?)
@@ -234,30 +245,38 @@ struct Conversion<'a> {
 }
 
 impl Conversion<'_> {
-    fn run(mut self, rows: Rows) -> Result<(Rows, Summary), Flaw> {
+    fn run(mut self, mut rows: Rows) -> Result<(Rows, Summary), Flaw> {
         let (image, parents) = (self.image, self.parents);
         let (records, mut tree) = (Records::read(image)?, Tree::new(parents));
+        let policies = match self.format.has(ERASURE_CODING) {
+            true => ec_policies::table(&image.ec_policies()?),
+            false => Err(Obstacle::ErasureCoding),
+        };
+        if let Ok(table) = &policies {
+            rows.put(keys::EC_POLICIES_KEY, &keys::encode(table)?)?;
+        }
+        let context = &Context { info: image.info, policies };
         let mut stored_files = 0;
-        self.pass("verified", |inode, item| {
+        self.pass("verified", context, |inode, item| {
             stored_files += u64::from(matches!(inode.body, Body::File(_)));
             let name = item::name(inode.id, &inode.name)?;
             tree.count(inode, (name, item), records.mention(inode, parents))
         })?;
         tree.complete()?;
         let (mut builder, mut past) = (Builder::new(rows), Past::default());
-        self.pass("converted", |inode, item| {
+        self.pass("converted", context, |inode, item| {
             let name = item::name(inode.id, &inode.name)?;
             match tree.place(inode.id, name, records.mention(inode, parents))? {
                 Place::Plain { parent, below, above } => {
                     builder.add(item, (parent, name), below, above)
                 }
                 Place::Changed(rest) => {
-                    past.add(inode.clone(), item::item(inode, Extent::Live, &image.info)?, rest)
+                    past.add(inode.clone(), item::item(inode, Extent::Live, context)?, rest)
                 }
             }
         })?;
         drop(tree);
-        let converted = past.convert(image, parents, records, &mut |done, all| {
+        let converted = past.convert(image, parents, context, records, &mut |done, all| {
             (self.progress)(format!("converted {done} of {all} snapshots"));
         })?;
         let usage = converted.history.write(&mut builder)?;
@@ -278,9 +297,10 @@ impl Conversion<'_> {
     fn pass(
         &mut self,
         verb: &str,
+        context: &Context,
         mut visit: impl FnMut(&Inode, &Item) -> Result<(), Flaw>,
     ) -> Result<(), Flaw> {
-        let Image { inode_count, last_inode, info, .. } = self.image;
+        let Image { inode_count, last_inode, .. } = self.image;
         let (mut inodes, mut done) = (self.image.inodes()?, 0_u64);
         let keeps_hosts = self.format.has(WRITER_HOST);
         let has_zones = self.format.has(ZONES);
@@ -299,7 +319,7 @@ impl Conversion<'_> {
                     return Err(Flaw::Obstacle(inode.id, Obstacle::EncryptionZone));
                 }
                 bytes += memory_of(&inode);
-                let item = item::item(&inode, Extent::Live, info)?;
+                let item = item::item(&inode, Extent::Live, context)?;
                 batch.push((inode, item));
             }
             Ok(true)
@@ -385,7 +405,7 @@ fn repeated(key: &[u8]) -> Flaw {
             Flaw::Inode(parent, format!("the directory has {name:?} twice"))
         }
         (_, Some(&table::BLOCK_OWNER), Some(id)) => {
-            Flaw::Damaged(format!("it has the block blk_{id} twice"))
+            Flaw::Damaged(format!("it has the block blk_{} twice", id.cast_signed()))
         }
         _ => Flaw::Damaged(
             "an inode has an xattr twice, or a directory two snapshots of one name".into(),

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use metafs_hdfs_storage::image::{
-    Body, Change, Diff, Diffs, Entry, Image, Info, Inode, Parents, ROOT, Snapshot,
+    Body, Change, Diff, Diffs, Entry, Image, Inode, Parents, ROOT, Snapshot,
 };
 use metafs_namespace::build::{Below, History, Item, Live, Node, SnapshotTree};
 use metafs_namespace::path::check_snapshot_name;
 use smol_str::SmolStr;
 
 use super::Flaw;
-use super::item::{self, Extent};
+use super::item::{self, Context, Extent};
 use crate::check::obstacle::{self, Obstacle};
 
 /// What the sections about snapshots record.
@@ -138,6 +138,7 @@ impl Past {
         mut self,
         image: &Image,
         parents: &Parents,
+        context: &Context,
         mut records: Records,
         progress: &mut dyn FnMut(usize, usize),
     ) -> Result<Converted, Flaw> {
@@ -152,7 +153,7 @@ impl Past {
         let mut history = History::new(live, records.next_id, image.last_inode + 1);
         for (done, snapshot) in records.snapshots.values().enumerate() {
             progress(done, records.snapshots.len());
-            history.add(self.tree_of(snapshot, &records, &image.info)?)?;
+            history.add(self.tree_of(snapshot, &records, context)?)?;
         }
         let count = |is: fn(&State) -> bool| self.states.iter().filter(|it| is(it)).count() as u64;
         Ok(Converted {
@@ -227,7 +228,7 @@ impl Past {
         &mut self,
         snapshot: &Snapshot,
         records: &Records,
-        info: &Info,
+        context: &Context,
     ) -> Result<SnapshotTree, Flaw> {
         let Snapshot { id, root } = snapshot;
         let name = obstacle::name(&root.name).ok().filter(|it| check_snapshot_name("", it).is_ok());
@@ -240,17 +241,23 @@ impl Past {
                 let twice = past.states[at].inode.id;
                 return Err(Flaw::Snapshot(root.id, format!("{name:?} has inode {twice} twice")));
             }
-            past.go_back(at, *id, records, info)
+            past.go_back(at, *id, records, context)
         })?;
         Ok(SnapshotTree { id: *id, name, time_ms: root.mtime, nodes })
     }
 
     /// Undoes the changes of an inode since a snapshot.
-    fn go_back(&mut self, at: usize, id: u32, records: &Records, info: &Info) -> Result<(), Flaw> {
+    fn go_back(
+        &mut self,
+        at: usize,
+        id: u32,
+        records: &Records,
+        context: &Context,
+    ) -> Result<(), Flaw> {
         let state = &mut self.states[at];
         let mut has_changed = !state.is_live && state.extent == Extent::Live;
         if has_changed {
-            let abandoned_block = item::written_block(&state.inode);
+            let abandoned_block = item::written_block(&state.inode, context);
             state.extent = Extent::Saved { length: item::length(&state.inode), abandoned_block };
         }
         while let Some(diff) = self.states[at].diffs.pop_if(|diff| diff.snapshot >= id) {
@@ -263,7 +270,7 @@ impl Past {
                 state.is_shortened |= *length > item::length(&state.inode);
                 *length = item::length(&state.inode).min(*length);
             }
-            state.item = Arc::new(item::item(&state.inode, state.extent, info)?);
+            state.item = Arc::new(item::item(&state.inode, state.extent, context)?);
         }
         Ok(())
     }
@@ -275,9 +282,12 @@ impl Past {
         let misfit = || Flaw::Damaged(format!("a diff does not fit inode {id}"));
         match (change, &mut inode.body) {
             (Change::File { length, blocks }, Body::File(file)) => {
-                let present = std::mem::take(&mut file.blocks);
+                let (present, ec_policy) = (std::mem::take(&mut file.blocks), file.ec_policy);
                 before.into_iter().for_each(|before| set_attributes(inode, *before));
                 let Body::File(file) = &mut inode.body else { return Err(misfit()) };
+                if file.ec_policy != ec_policy {
+                    return Err(misfit());
+                }
                 file.blocks = if blocks.is_empty() { present } else { blocks };
                 let abandoned_block = match *extent {
                     Extent::Live => None,

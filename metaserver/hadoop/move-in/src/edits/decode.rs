@@ -9,22 +9,24 @@ use metafs_namespace::CallId;
 use metafs_namespace::acl::{self, AclEntry, AclScope, AclType};
 use metafs_namespace::block_ids::Counters;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::erasure_coding::{NewPolicy, REPLICATION, TableChange, policy_xattr};
 use metafs_namespace::follow::{
-    Action, Attribute, Change, Edit, NewFile, NewInode, SnapshotChange,
+    Action, Attribute, Change, CodingEdit, Edit, NewFile, NewInode, SnapshotChange,
 };
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
+use metafs_namespace::striping::InternalId;
 use metafs_namespace::xattr::{XAttrName, XAttrNamespace};
 use prost::Message;
 
 use super::tokens;
 use crate::check::obstacle::{self, Obstacle, XattrUse};
+use crate::ec_policies::ERASURE_CODING;
 
 /// Limit of a record's body, bytes. A concat of the most files with usual paths has half of it.
 const MAX_BODY: usize = 2 << 20;
 
-/// From these layout versions on, edits have more fields. Later versions are lower.
-const ERASURE_CODING: i32 = -64;
+/// From this layout version on, edits have more fields. Later versions are lower.
 pub(crate) const SNAPSHOT_TIMES: i32 = -66;
 
 /// Why an edit stops the following.
@@ -62,13 +64,26 @@ struct XAttrMessage {
 
 /// A record that metafs cannot apply or understand becomes [`Change::Unsupported`].
 pub fn decode(record: &Record) -> Edit {
-    let mut body =
-        Body { fields: Fields(&record.body), layout: record.layout, call: None, host: None };
+    let mut body = Body {
+        fields: Fields(&record.body),
+        layout: record.layout,
+        call: None,
+        host: None,
+        coding: None,
+    };
     let change = match body.change(record.opcode) {
         Ok(Change::At(..) | Change::Token(_)) if !body.fields.0.is_empty() => {
             Err(DecodeError::Unknown("field"))
         }
         other => other,
+    };
+    let coding = body.coding.filter(|_| change.is_ok()).map(Box::new);
+    let change = match coding.as_deref().is_some_and(stripes) {
+        true => Ok(Change::Unsupported(format!(
+            "{}, and import a later image",
+            Obstacle::ErasureCoding
+        ))),
+        false => change,
     };
     let change = change.unwrap_or_else(|error| {
         Change::Unsupported(match error {
@@ -83,7 +98,16 @@ pub fn decode(record: &Record) -> Edit {
     });
     // The CRC of a key would reveal 32 of its bits.
     let checksum = if record.opcode == tokens::NEW_KEY { 0 } else { record.checksum };
-    Edit { checksum, call: body.call, change, host: body.host }
+    Edit { checksum, call: body.call, change, host: body.host, coding }
+}
+
+/// Whether the edit stops a cluster that has not imported the erasure coding policies.
+fn stripes(edit: &CodingEdit) -> bool {
+    match edit {
+        CodingEdit::Counter(_) | CodingEdit::Create { .. } => true,
+        CodingEdit::Scheme { name, .. } => name.as_ref().is_some_and(|name| name != REPLICATION),
+        CodingEdit::Table(_) | CodingEdit::Unread => false,
+    }
 }
 
 fn pick<T: Copy>(what: &'static str, all: &[T], index: i32) -> Result<T, DecodeError> {
@@ -118,9 +142,11 @@ fn kept(xattrs: Vec<XAttrProto>) -> Result<Vec<(XAttrName, Bytes)>, DecodeError>
         let (name, value) = xattr(proto)?;
         match obstacle::xattr(&name, &value)? {
             XattrUse::Keep => kept.push((name, value)),
-            XattrUse::Drop => {}
-            // Storage policies have an opcode of their own.
-            XattrUse::StoragePolicy(_) => return Err(DecodeError::Unknown("xattr")),
+            XattrUse::Scheme(REPLICATION) => {}
+            // Both kinds of policies have edits of their own.
+            XattrUse::StoragePolicy(_) | XattrUse::Scheme(_) => {
+                return Err(DecodeError::Unknown("xattr"));
+            }
         }
     }
     Ok(kept)
@@ -132,6 +158,7 @@ struct Body<'r> {
     layout: i32,
     call: Option<CallId>,
     host: Option<IpAddr>,
+    coding: Option<CodingEdit>,
 }
 
 impl<'r> Body<'r> {
@@ -158,7 +185,9 @@ impl<'r> Body<'r> {
             }
             31 => return Ok(Change::Counters(Counters { block: 0, stamp: self.fields.u64()? })),
             32 => {
-                let block = self.fields.i64()?.try_into().map_err(|_| Obstacle::ErasureCoding)?;
+                let block = self.fields.u64()?;
+                self.coding =
+                    InternalId::of(block).map(|id| CodingEdit::Counter(id.group().number()));
                 return Ok(Change::Counters(Counters { block, stamp: 0 }));
             }
             40 => {
@@ -173,8 +202,12 @@ impl<'r> Body<'r> {
                 (self.fields.string()?, self.action(opcode)?)
             }
             tokens::NEW_KEY => return Ok(tokens::key(&mut self.fields).map(|_| Change::None)?),
-            // The ends of segments, caches, and the list of EC policies.
-            23 | 24 | 34..=39 | 49..=52 => return Ok(Change::None),
+            // The ends of segments, and caches.
+            23 | 24 | 34..=39 => return Ok(Change::None),
+            49..=52 => {
+                self.coding = Some(CodingEdit::Table(self.table_change(opcode)?));
+                return Ok(Change::None);
+            }
             10 => return Err(Obstacle::LegacyBlock.into()),
             17 => return Err(Obstacle::SymbolicLink.into()),
             41 | 42 => return Err(Obstacle::RollingUpgrade.into()),
@@ -254,6 +287,25 @@ impl<'r> Body<'r> {
         Ok(Action::Snapshot { change, time: is_timed.then(|| fields.i64()).transpose()? })
     }
 
+    fn table_change(&mut self, opcode: u8) -> Result<TableChange, FieldError> {
+        let fields = &mut self.fields;
+        let name = fields.string()?;
+        Ok(match opcode {
+            49 => TableChange::Add(NewPolicy {
+                codec: name,
+                data: fields.i32()?.cast_unsigned(),
+                parity: fields.i32()?.cast_unsigned(),
+                cell: fields.i32()?.cast_unsigned(),
+                options: (0..fields.count()?)
+                    .map(|_| Ok((fields.string()?, fields.string()?)))
+                    .collect::<Result<_, FieldError>>()?,
+            }),
+            50 => TableChange::Enable(name),
+            51 => TableChange::Disable(name),
+            _ => TableChange::Remove(name),
+        })
+    }
+
     fn quota(&mut self) -> Result<Option<u64>, DecodeError> {
         Ok(self.fields.i64()?.try_into().ok())
     }
@@ -274,6 +326,17 @@ impl<'r> Body<'r> {
 
     fn xattrs(&mut self, are_set: bool) -> Result<(String, Action), DecodeError> {
         let XAttrMessage { path, xattrs } = self.message()?;
+        if let [only] = &xattrs[..]
+            && let (name, value) = xattr(only.clone())?
+            && name == policy_xattr()
+        {
+            let name = match are_set.then(|| obstacle::xattr(&name, &value)).transpose()? {
+                Some(XattrUse::Scheme(name)) => Some(name.to_owned()),
+                _ => None,
+            };
+            self.coding = Some(CodingEdit::Scheme { path: path.clone(), name });
+            return Ok((path, Action::Set(Attribute::XAttrs(Vec::new()))));
+        }
         let xattrs = if are_set {
             kept(xattrs)?.into_iter().map(|(name, value)| (name, Some(value))).collect()
         } else {
@@ -296,8 +359,11 @@ impl<'r> Body<'r> {
         let overwrites = self.fields.u8()? != 0;
         inode.file = inode.file.map(|file| NewFile { holder, overwrites, ..file });
         inode.storage_policy = self.storage_policy()?;
-        if self.layout <= ERASURE_CODING && self.fields.u8()? != 0 {
-            return Err(Obstacle::ErasureCoding.into());
+        if self.layout <= ERASURE_CODING
+            && let policy @ 1.. = self.fields.u8()?
+        {
+            let (path, file) = (path.clone(), Box::new(inode.clone()));
+            self.coding = Some(CodingEdit::Create { path, file, policy });
         }
         Ok((path, Action::Create(Box::new(inode))))
     }

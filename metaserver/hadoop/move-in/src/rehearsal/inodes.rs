@@ -113,6 +113,7 @@ impl Findings {
         self.compare("the list of xattrs", [sides[0].xattrs()?, sides[1].xattrs()?], None);
         self.compare("the flag of encryption", inodes.map(|it| it.has_key), None);
         self.compare("the storage policy", inodes.map(|it| it.storage_policy), None);
+        self.compare("the erasure coding policy", inodes.map(Inode::ec_policy), None);
         match inodes.map(Inode::kind) {
             [Kind::File, Kind::File] => self.files(sides, of_mtime)?,
             [Kind::Directory, Kind::Directory] => self.directories(inodes, of_mtime),

@@ -10,9 +10,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use metafs_namespace::erasure_coding::{DEFAULT, PolicyTable, Scheme};
 use metafs_namespace::inode::{Inode, ROOT, Usage};
 use metafs_namespace::snapshots::DOT_SNAPSHOT;
-use metafs_namespace::{Rows, RowsError, View, path};
+use metafs_namespace::{Rows, RowsError, View, keys, path};
 
 use self::inodes::{Findings, Side};
 pub use self::rows::{Loader, RowFile};
@@ -99,8 +100,19 @@ pub fn compare(
     let views = [View::new(cluster)?, View::new(image)?];
     let has_snapshot_times = layout <= SNAPSHOT_TIMES;
     let (report, stack) = Default::default();
-    let mut walk = Walk { views, has_snapshot_times, report, stack };
+    let policies = [ec_policies(cluster)?, ec_policies(image)?];
+    let has_policies = policies.iter().all(Option::is_some);
+    let mut walk = Walk { views, has_policies, has_snapshot_times, report, stack };
     walk.pools()?;
+    if let [Some(own), Some(other)] = &policies {
+        let mut findings = Findings::default();
+        // An image does not show the state of the default policy.
+        for id in (0..=u8::MAX).filter(|id| *id != DEFAULT.id()) {
+            let pair = [own, other].map(|table| table.get(id).map(|it| (it.policy, it.state)));
+            findings.compare(&format!("the erasure coding policy {id}"), pair, None);
+        }
+        walk.report.add("/", findings);
+    }
     walk.visit("/".into(), [cluster.inode(ROOT)?, image.inode(ROOT)?])?;
     while let Some((path, directories)) = walk.stack.pop() {
         walk.entries(&path, &directories, progress)?;
@@ -111,8 +123,15 @@ pub fn compare(
     Ok(walk.report)
 }
 
+/// `None`: the import has not brought them.
+fn ec_policies(rows: &dyn Rows) -> Result<Option<PolicyTable>, RowsError> {
+    let key = keys::EC_POLICIES_KEY;
+    rows.get(key)?.map(|value| keys::decode(key, &value)).transpose()
+}
+
 struct Walk<'a> {
     views: [View<'a, dyn Rows + 'a>; 2],
+    has_policies: bool,
     has_snapshot_times: bool,
     report: Report,
     /// Directories whose entries are not compared yet.
@@ -146,6 +165,10 @@ impl Walk<'_> {
         let sides = [0, 1].map(|side| Side { rows: &rows[side], inode: &pair[side] });
         let mut findings = Findings::default();
         findings.inodes(sides, self.cause_for_mtime(&pair))?;
+        if self.has_policies {
+            let ends = pair.each_ref().map(|inode| inode.scheme() == Some(Scheme::Replicated));
+            findings.compare("the policy `replication`", ends, None);
+        }
         self.report.add(&path, findings);
         self.report.compared += 1;
         if pair.iter().all(|inode| inode.is_directory()) {

@@ -116,7 +116,7 @@ fn an_obstacle_is_refused_with_its_path() {
     let Err(ConvertError::Obstacle { place, .. }) = Sample::newest("obstacles").export() else {
         panic!("it is not refused as an obstacle");
     };
-    assert!(["/links/link", "/striped", "/striped/file"].contains(&&*place), "{place}");
+    assert_eq!(place, "/links/link");
 }
 
 #[test]

@@ -178,16 +178,14 @@ fn a_segment_in_progress_counts_as_active_until_a_later_image_appears() {
 }
 
 #[test]
-fn erasure_coding_and_links_stop_the_following() {
+fn links_stop_the_following() {
     let image = &Sample::of("obstacles")[0];
     let edits = Vec::from_iter(image.later_records().iter().map(decode));
     let reasons = Vec::from_iter(edits.iter().filter_map(|edit| match &edit.change {
-        Change::Unsupported(reason) => Some(reason),
+        Change::Unsupported(reason) if edit.coding.is_none() => Some(reason),
         _ => None,
     }));
-    for obstacle in ["erasure coding", "symbolic links"] {
-        assert!(reasons.iter().any(|reason| reason.contains(obstacle)), "{reasons:?}");
-    }
+    assert!(reasons[0].contains("symbolic links"), "{reasons:?}");
     let mut cluster = image.imported();
     cluster.follow(&edits);
     assert!(cluster.record().stopped.unwrap().ends_with(reasons[0]));
@@ -229,7 +227,7 @@ fn the_rehearsal_names_what_a_wrong_edit_has_changed() {
         (&root, Action::Snapshot { change: deleted, time: Some(0) }, "the list of snapshot ids"),
     ] {
         let (mut cluster, change) = (intact.clone(), Change::At(path.clone(), action));
-        cluster.follow(&[Edit { checksum: 0, call: None, change, host: None }]);
+        cluster.follow(&[Edit { checksum: 0, call: None, change, host: None, coding: None }]);
         let listed = sample.compare(&cluster).errors.listed;
         assert!(listed.iter().any(|it| it.0 == *path && it.1.contains(expected)), "{listed:?}");
         assert!(listed.iter().all(|it| it.0.starts_with(path)), "{listed:?}");
@@ -248,7 +246,7 @@ fn the_rehearsal_compares_large_directories_across_pages() {
             let mut new = template.clone();
             new.id += number;
             let change = Change::At(format!("/{number:04}"), Action::Create(new));
-            Edit { checksum: 0, call: None, change, host: None }
+            Edit { checksum: 0, call: None, change, host: None, coding: None }
         };
         let mut cluster = sample.imported();
         cluster.follow(&Vec::from_iter((0..2100).filter(|it| !skipped.contains(it)).map(create)));

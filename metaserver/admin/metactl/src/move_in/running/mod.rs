@@ -45,8 +45,7 @@ impl NameNode {
         let datanodes = DataNodes::parse(&answer.to_string())
             .map_err(|problem| anyhow!("{}/jmx: {problem}", web.origin))?;
         let state = web.jmx(&own("FSNamesystemState")).await?;
-        let erasure_coding = web.jmx(&own("ECBlockGroupsState")).await?;
-        let running = Running::of(info, &state["beans"][0], &erasure_coding["beans"][0]);
+        let running = Running::of(info, &state["beans"][0]);
         Ok(Self { web, running, datanodes })
     }
 

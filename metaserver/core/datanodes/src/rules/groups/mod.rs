@@ -97,13 +97,36 @@ impl Group {
         self.readable(holders).count() >= self.needed()
     }
 
+    /// Whether the group may be readable only because DataNodes have several indices of it. A
+    /// NameNode records any one of them, and ignores the others.
+    pub fn depends_on_doubles(&self, holders: &[Holder]) -> bool {
+        let usable =
+            || self.select(holders, |own, part| own.standing.is_live && has_data(own, part));
+        let (mut taken, mut certain) = (Indices::default(), 0);
+        // DataNodes with one index come first, because their choice is known.
+        for is_single in [true, false] {
+            for holder in usable() {
+                let beside = holders.iter().filter(|other| other.datanode == holder.datanode);
+                let own: Indices = beside.map(Holder::index).collect();
+                if (own.count() == 1) == is_single && own.without(taken) == own {
+                    taken = taken.iter().chain(own.iter()).collect();
+                    certain += 1;
+                }
+                if certain >= self.needed() {
+                    return false;
+                }
+            }
+        }
+        certain < self.needed() && self.is_readable(holders)
+    }
+
     /// Whether too few indices are left, even if dead DataNodes return.
     pub fn is_ruined(&self, holders: &[Holder]) -> bool {
         self.indices(holders, has_data).count() < self.needed()
     }
 
     /// The indices of an open group that these holders have begun. Its length is unknown.
-    fn begun<'a>(&self, holders: impl Iterator<Item = &'a Holder>) -> Indices {
+    pub fn begun<'a>(&self, holders: impl Iterator<Item = &'a Holder>) -> Indices {
         let current = holders.filter(|own| {
             own.standing.is_live
                 && self.condition(own) != Condition::Outdated

@@ -260,7 +260,8 @@ impl History {
                 (None, Some(_)) => Fate::Cut(present.block.length),
                 (_, None) => Fate::Deleted(present.block.length),
             };
-            let value = Some(keys::encode(&FileBlock::committed(*extent))?);
+            let block = FileBlock { striping: present.striping, ..FileBlock::committed(*extent) };
+            let value = Some(keys::encode(&block)?);
             let saved = Saved { fate, ..Saved::whole(value, 0, replication) };
             if extent.length > 0 {
                 losses.data(at, &saved, extent.length);
@@ -299,6 +300,7 @@ impl History {
             inode.snapshots.edit(|stored| *stored = fields);
             let blocks = item.blocks.iter().map(|block| {
                 let sharing = self.held.remove(&block.block.id).map(|held| held.sharing);
+                let tier = tier.for_striping(block.striping);
                 FileBlock { tier, sharing: sharing.unwrap_or_default(), ..block.clone() }
             });
             out.write(&inode, item, blocks)?;

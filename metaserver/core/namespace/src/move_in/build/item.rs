@@ -5,6 +5,7 @@ use smol_str::SmolStr;
 
 use crate::acl::AclEntry;
 use crate::blocks::{Block, Blocks, FileBlock};
+use crate::erasure_coding::Scheme;
 use crate::error::RowsError;
 use crate::inode::{Body, DirectoryBody, FileBody, Inode, Usage};
 use crate::keys;
@@ -56,6 +57,13 @@ impl Item {
         item
     }
 
+    /// Gives a directory its own erasure coding policy.
+    #[must_use]
+    pub fn with_scheme(mut self, scheme: Option<Scheme>) -> Self {
+        self.inode.set_scheme(scheme);
+        self
+    }
+
     /// `file.length` must end in the last block, and at its end unless the file is in a snapshot.
     ///
     /// # Errors
@@ -66,13 +74,18 @@ impl Item {
         blocks: Vec<FileBlock>,
     ) -> Result<Self, RowsError> {
         let written = blocks.last().filter(|last| last.is_being_written() && file.lease.is_some());
-        let reserved = written.map_or(0, |last| file.block_size.saturating_sub(last.block.length));
+        let reserved = written.map_or(0, |last| file.rest_of_block(last.block.length));
         let body = match u32::try_from(blocks.len()).unwrap_or(u32::MAX) {
             0 => Body::File(file),
             count => Body::BlockFile(file, Blocks { count }),
         };
         let mut item = Self::new(attributes, body, blocks);
         item.inode.reserved = reserved;
+        if let Some(striping) = item.inode.striping() {
+            item.blocks.iter_mut().for_each(|block| block.striping = Some(striping));
+            let parities = item.extents().into_iter().map(|it| striping.parity_bytes(it.length));
+            item.inode.set_parity(parities.fold(0, u64::saturating_add));
+        }
         verify(&item.inode).map(|()| item)
     }
 

@@ -57,7 +57,10 @@ impl<S: Sink> Builder<S> {
         above: StoragePolicy,
     ) -> Result<(), S::Error> {
         let tier = tier(item.policy(), name, above);
-        let blocks = item.blocks.iter().map(|block| FileBlock { tier, ..block.clone() });
+        let blocks = item
+            .blocks
+            .iter()
+            .map(|block| FileBlock { tier: tier.for_striping(block.striping), ..block.clone() });
         self.write(&item.placed(parent, name.into(), below), item, blocks)
     }
 

@@ -14,6 +14,7 @@ use crate::acl::AclEntry;
 use crate::blocks::Block;
 use crate::blocks::block_ids::Counters;
 use crate::caller::CallId;
+use crate::erasure_coding::TableChange;
 use crate::move_in::hdfs_tokens::TokenEdit;
 use crate::quota::storage_type::StorageType;
 use crate::xattr::XAttrName;
@@ -56,6 +57,36 @@ pub struct Edit {
     /// The address of the client, if the edit opens a file.
     #[serde(default, with = "metafs_format::tail::in_text_only")]
     pub host: Option<IpAddr>,
+    /// It applies instead of `change` if the cluster has imported the erasure coding policies.
+    #[serde(default = "CodingEdit::unread", with = "metafs_format::tail::in_text_only")]
+    pub coding: Option<Box<CodingEdit>>,
+}
+
+/// An edit that concerns erasure coding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CodingEdit {
+    /// The follower is of a release that skips such edits, so this may be one.
+    Unread,
+    /// A new policy gets the next id, as it does in HDFS.
+    Table(TableChange),
+    /// HDFS has given out the groups up to this number.
+    Counter(u64),
+    /// Sets or removes the policy of a directory.
+    Scheme {
+        path: String,
+        name: Option<String>,
+    },
+    Create {
+        path: String,
+        file: Box<NewInode>,
+        policy: u8,
+    },
+}
+
+impl CodingEdit {
+    fn unread() -> Option<Box<Self>> {
+        Some(Box::new(Self::Unread))
+    }
 }
 
 impl Edit {

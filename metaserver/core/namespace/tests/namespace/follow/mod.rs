@@ -54,7 +54,13 @@ fn follow(fs: &mut Fs, edits: &[Edit]) {
 }
 
 fn at(path: &str, action: Action) -> Edit {
-    Edit { checksum: 1, call: None, change: Change::At(path.into(), action), host: None }
+    Edit {
+        checksum: 1,
+        call: None,
+        change: Change::At(path.into(), action),
+        host: None,
+        coding: None,
+    }
 }
 
 fn new_inode(number: u64, file: Option<NewFile>) -> Action {

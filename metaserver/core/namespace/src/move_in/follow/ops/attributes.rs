@@ -113,6 +113,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     fn follow_replication(&mut self, at: &ResolvedPath<'_>, factor: u16) -> Result<(), Failure> {
         verify_replication(at.path, factor)?;
         let before = at.file()?;
+        if before.striping().is_some() {
+            return Ok(());
+        }
         let mut after = Inode::clone(before);
         after.file_mut()?.replication = factor;
         let delta = Delta::of(&after).plus(Delta::of(before).negated());

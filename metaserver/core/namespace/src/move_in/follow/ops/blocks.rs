@@ -18,11 +18,12 @@ use crate::path::resolve::ResolvedPath;
 use crate::quota::usage::{Delta, verify_total};
 use crate::reply::{FileStatus, Reply};
 use crate::rows::Rows;
+use crate::striping::{GroupId, block_number};
 use crate::tiers::storage_policy::StoragePolicy;
 
 /// Checks that the counts can take a file of `length` bytes, and one more block.
 fn check_length(file: &WrittenFile, length: u64) -> Result<(), Failure> {
-    let most = length.saturating_add(file.body.block_size);
+    let most = length.saturating_add(file.body.rest_of_block(0));
     check_number("length", most)?;
     Ok(verify_total(&file.ancestors, Delta::resize(&file.inode, most))?)
 }
@@ -50,6 +51,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<Reply, Failure> {
         check_holder(holder)?;
         let file = self.closed_file_at(at)?;
+        if file.body.striping().is_some() && !new_block {
+            return misfit("a group cannot be continued");
+        }
         check_length(&file, file.body.length)?;
         let encryption = self.encryption_at(at, false)?;
         self.open_file(holder, file.inode.id, true)?;
@@ -136,14 +140,17 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let file = self.closed_file_at(at)?;
         let (id, above) = (file.inode.id, ids(&file.ancestors));
         let (count, excess) = self.blocks_before(&file.inode, length)?;
-        if length > file.body.length || block.is_some() != (excess > 0) {
+        if file.body.striping().is_some()
+            || length > file.body.length
+            || block.is_some() != (excess > 0)
+        {
             return misfit(format!("its blocks do not fit a truncation to {length} bytes"));
         }
         check_length(&file, file.body.length)?;
         let index = count.saturating_sub(1);
         let cut = block.map(|_| self.block(id, index)).transpose()?.map(|stored| stored.block);
         let copy = block.filter(|block| cut.is_some_and(|cut| cut.id != block.id));
-        self.check_new_blocks(copy.as_slice())?;
+        self.check_new_blocks(&file, copy.as_slice())?;
 
         self.keep_blocks(&above, &file.inode, count, length + excess)?;
         if let Some(copy) = copy {
@@ -158,11 +165,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(())
     }
 
-    fn check_new_blocks(&mut self, blocks: &[Block]) -> Result<(), Failure> {
+    fn check_new_blocks(&mut self, file: &WrittenFile, blocks: &[Block]) -> Result<(), Failure> {
         let mut seen = BTreeSet::new();
         for block in blocks {
-            check_number("block id or generation stamp", block.id.max(block.generation_stamp))?;
-            if block.id <= LAST_RESERVED_BLOCK
+            let (number, reserved) = match file.body.striping() {
+                Some(_) => (GroupId::of(block.id).map_or(0, GroupId::number), 0),
+                None => (block.id, LAST_RESERVED_BLOCK),
+            };
+            check_number("block id or generation stamp", number.max(block.generation_stamp))?;
+            if number <= reserved
                 || !seen.insert(block.id)
                 || self.overlay.raw(&keys::block_owner(block.id))?.is_some()
             {
@@ -174,7 +185,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Raises the counters to these blocks. The image of a standby may lack the latest stamps.
     fn count_blocks(&mut self, blocks: &[Block]) -> Result<(), Failure> {
-        let of = |block: &Block| Counters { block: block.id, stamp: block.generation_stamp };
+        if let Some(last) = blocks.iter().filter_map(|block| GroupId::of(block.id)).max() {
+            self.count_group(last.number())?;
+        }
+        let of = |block: &Block| Counters {
+            block: block_number(block.id),
+            stamp: block.generation_stamp,
+        };
         self.raise_counters(blocks.iter().map(of).fold(Counters::default(), Counters::max))
     }
 
@@ -205,7 +222,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             }
             known.push(stored);
         }
-        self.check_new_blocks(&blocks[known.len()..])?;
+        self.check_new_blocks(file, &blocks[known.len()..])?;
 
         self.count_blocks(blocks)?;
         self.drop_blocks(file, count)?;
@@ -229,6 +246,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         }
         let mut changed = (*file.inode).clone();
         changed.set_blocks(count, length)?;
+        if let Some(striping) = file.body.striping() {
+            // Either all groups are replaced, or the last one.
+            let last = file.last.as_ref().filter(|_| first > 0);
+            let kept =
+                last.map_or(0, |last| file.body.parity().saturating_sub(last.parity_bytes()));
+            let added: u64 = blocks.iter().map(|block| striping.parity_bytes(block.length)).sum();
+            changed.set_parity(kept + added);
+        }
         changed.reserved = reserved;
         let delta = Delta::of(&changed).plus(Delta::of(&file.inode).negated());
         self.add_usage(&ids(&file.ancestors), delta)?;
@@ -252,7 +277,9 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         row: FileBlock,
     ) -> Result<(), RowsError> {
         let chain = file.ancestors.iter().chain([&file.inode]).rev();
-        let row = FileBlock { tier: StoragePolicy::of_chain(chain).unwrap_or_default(), ..row };
+        let striping = file.body.striping();
+        let tier = StoragePolicy::of_chain(chain).unwrap_or_default().for_striping(striping);
+        let row = FileBlock { tier, striping, ..row };
         let owner = BlockOwner { file: file.inode.id, index };
         self.block_changes.blocks.push(row.block.id);
         self.overlay.set_known_raw(

@@ -8,8 +8,9 @@ use super::{check_number, misfit};
 use crate::batch::Batch;
 use crate::blocks::MAX_BLOCKS;
 use crate::differences::Differences;
+use crate::erasure_coding::EcPolicy;
 use crate::error::Failure;
-use crate::inode::{Body, DirectoryBody, FileBody, Inode, OpenFile, Usage};
+use crate::inode::{Body, DirectoryBody, FileBody, Inode, OpenFile, Striped, Usage};
 use crate::move_in::follow::{NewInode, SnapshotChange};
 use crate::ops::create::verify_replication;
 use crate::ops::ids;
@@ -34,25 +35,31 @@ fn directory_of<'a>(at: &'a ResolvedPath<'_>) -> Result<&'a Arc<Inode>, Failure>
 }
 
 /// Checks a new inode, and returns it without xattrs and storage policy.
-fn build(at: &ResolvedPath<'_>, parent: u64, new: &NewInode) -> Result<Inode, Failure> {
+fn build(
+    at: &ResolvedPath<'_>,
+    parent: u64,
+    new: &NewInode,
+    policy: Option<EcPolicy>,
+) -> Result<Inode, Failure> {
     check_number("inode id", new.id)?;
     check_name(&new.owner).and(check_name(&new.group))?;
     check_policy(new.storage_policy)?;
     check_xattrs(0, new.xattrs.iter().map(|(name, value)| (name, value.len())))?;
     let body = match &new.file {
         Some(file) => {
-            verify_replication(at.path, file.replication)?;
+            let replication = if policy.is_some() { 1 } else { file.replication };
+            verify_replication(at.path, replication)?;
             check_holder(&file.holder)?;
             Body::File(FileBody {
                 length: 0,
-                replication: file.replication,
+                replication,
                 block_size: file.block_size,
                 lease: Some(OpenFile {
                     holder: file.holder.as_str().into(),
                     append: true,
                     host: None,
                 }),
-                striped: None,
+                striped: policy.map(Striped::of),
             })
         }
         None => Body::Directory(DirectoryBody {
@@ -94,9 +101,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         &mut self,
         at: ResolvedPath<'_>,
         new: &NewInode,
+        policy: Option<EcPolicy>,
     ) -> Result<Reply, Failure> {
         let parent = directory_of(&at)?;
-        let inode = Arc::new(build(&at, parent.id, new)?);
+        let inode = Arc::new(build(&at, parent.id, new, policy)?);
         if new.id < self.state.next_inode {
             return misfit(format!("the inode id {} was used before", new.id));
         }
@@ -202,6 +210,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 return misfit(format!("it would have more than {MAX_BLOCKS} blocks"));
             }
             if part.parent != target.parent
+                || part.striping() != target.striping()
                 || !is_closed(&part)
                 || !seen.insert(part.id)
                 || self.is_in_snapshot(part.id)?

@@ -5,6 +5,7 @@
 
 mod attributes;
 mod blocks;
+mod coding;
 mod entries;
 mod tokens;
 
@@ -123,22 +124,35 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Each edit has a journal of its own, because the one before may have made a snapshot.
     fn apply_edit(&mut self, edit: &Edit, capture: Capture) -> Result<(), Failure> {
-        let reply = match &edit.change {
-            Change::None => return Ok(()),
-            Change::Token(edit) => return Ok(self.follow_token(edit)?),
-            Change::Unsupported(reason) => return misfit(reason),
+        if let Some(coding) = &edit.coding
+            && self.follows_coding()?
+        {
+            return self.apply_call(edit, |batch| batch.follow_coding(coding));
+        }
+        match &edit.change {
+            Change::None => Ok(()),
+            Change::Token(edit) => Ok(self.follow_token(edit)?),
+            Change::Unsupported(reason) => misfit(reason),
             Change::Counters(used) => {
                 check_number("block id or generation stamp", used.block.max(used.stamp))?;
-                return self.raise_counters(*used);
+                self.raise_counters(*used)
             }
             Change::At(path, action) => {
-                self.watch_for_snapshots()?;
-                let reply = self.apply_action(path, action, capture)?;
-                let reply = self.opened_from(edit.host, reply)?;
-                self.save_for_snapshots()?;
-                reply
+                self.apply_call(edit, |batch| batch.apply_action(path, action, capture))
             }
-        };
+        }
+    }
+
+    /// Runs the `change` of an edit, and keeps its reply for a client that repeats the call.
+    fn apply_call(
+        &mut self,
+        edit: &Edit,
+        change: impl FnOnce(&mut Self) -> Result<Reply, Failure>,
+    ) -> Result<(), Failure> {
+        self.watch_for_snapshots()?;
+        let reply = change(self)?;
+        let reply = self.opened_from(edit.host, reply)?;
+        self.save_for_snapshots()?;
         if let Some(call) = edit.call
             && self.cached_reply(call)?.is_none()
         {
@@ -157,7 +171,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let path = self.path_of_edit(path)?;
         let at = lookup_path(self, &path)?;
         match action {
-            Action::Create(new) => return self.follow_create(at, new),
+            Action::Create(new) => return self.follow_create(at, new, None),
             Action::Append { holder, new_block } => {
                 return self.follow_append(&at, holder, *new_block);
             }
