@@ -30,7 +30,7 @@ public final class Worker {
   public static void main(String[] args) {
     int status = 1;
     try {
-      Zones.writeShellCases();
+      ShellCases.write();
       status = run(Path.of(args[0]), Plan.classes(List.of(args).subList(1, args.length)));
     } catch (TimeoutException stuck) {
       status = AGAIN;

@@ -2,22 +2,14 @@ package dev.metafs.suite;
 
 import static dev.metafs.suite.StandIn.answer;
 
-import java.io.IOException;
-import java.io.InputStream;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.stream.Stream;
-import org.apache.hadoop.cli.CLITestHelper;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.crypto.key.KeyProviderCryptoExtension;
 import org.apache.hadoop.crypto.key.KeyProviderFactory;
 
 /** Encryption zones. The servers speak only to a KMS, so one serves the key store of a test. */
 final class Zones {
-  private static final String SHELL_CASES = "testCryptoConf.xml";
-
   private static String servedStore;
   private static Kms kms;
 
@@ -50,17 +42,6 @@ final class Zones {
     if (servedStore != null) {
       servedStore = null;
       kms.stop();
-    }
-  }
-
-  /** Writes the cases where TestCryptoAdminCLI reads them, without those of re-encryption. */
-  static void writeShellCases() throws IOException {
-    try (InputStream in = ClassLoader.getSystemResourceAsStream(SHELL_CASES)) {
-      String all = new String(in.readAllBytes(), StandardCharsets.UTF_8);
-      Stream<String> parts = Stream.of(all.split("(?=<test>)|(?<=</test>)"));
-      Path directory = Files.createDirectories(Path.of(CLITestHelper.TEST_CACHE_DATA_DIR));
-      Files.write(directory.resolve(SHELL_CASES),
-          parts.filter(part -> !part.contains("-reencryptZone")).toList());
     }
   }
 }
