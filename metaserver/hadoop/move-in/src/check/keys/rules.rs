@@ -341,6 +341,16 @@ pub(super) const RULES: &[(&str, Rule)] = &[
         NotNeeded("metafs looks groups up in its own way"),
     ),
     (
+        "dfs.namenode.ec.system.default.policy",
+        Differs {
+            unless: "RS-6-3-1024k",
+            problem: "The default erasure coding policy of metafs is always RS-6-3-1024k",
+            remedy: "Run `hdfs ec -enablePolicy` for yours, and name it in each `-setPolicy`",
+        },
+    ),
+    ("dfs.namenode.ec.userdefined.policy.allowed", fixed("true")),
+    ("dfs.namenode.ec.policies.max.cellsize", fixed("4194304")),
+    (
         "dfs.namenode.*cache.* dfs.namenode.caching.* dfs.namenode.crm.* dfs.namenode.ec.*
          dfs.block.placement.ec.* dfs.namenode.edekcacheloader.* dfs.namenode.reencrypt.*
          dfs.provided.* dfs.namenode.lazypersist.* dfs.storage.policy.satisfier.*
