@@ -20,7 +20,7 @@ losses_need_confirmation() {
 is_healthy() {
   on nn1 hdfs fsck / -openforwrite | tee fsck.log
   grep 'is HEALTHY' fsck.log
-  equal "$(grep -cE '^ (Missing|Corrupt) blocks:\s+0$' fsck.log)" 2
+  equal "$(grep -cE '^ (Missing|Corrupt) block(s| groups):\s+0$' fsck.log)" 4
 }
 
 standby_takes_over() {

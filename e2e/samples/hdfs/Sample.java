@@ -1,5 +1,6 @@
 import java.io.File;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.crypto.key.KeyProvider;
 import org.apache.hadoop.crypto.key.KeyProviderFactory;
@@ -11,13 +12,18 @@ import org.apache.hadoop.hdfs.server.datanode.DataNode;
 import org.apache.hadoop.hdfs.server.namenode.NameNode;
 import org.apache.hadoop.metrics2.lib.DefaultMetricsSystem;
 
-/** Runs a NameNode and a DataNode, changes their namespace, and saves images in between. */
+/** Runs a NameNode and DataNodes, changes their namespace, and saves images in between. */
 public final class Sample {
+  /** Calls that only some versions of Hadoop can compile. */
+  interface Stages {
+    void run(Sample sample, DistributedFileSystem fs) throws Exception;
+  }
+
   private final NameNode nameNode;
   private final DistributedFileSystem fs;
   private final String out;
 
-  private Sample(Configuration conf, String out) throws Exception {
+  private Sample(Configuration conf, String out, int dataNodes) throws Exception {
     this.out = out;
     KeyProvider keys = KeyProviderFactory.getProviders(conf).get(0);
     keys.createKey("key", KeyProvider.options(conf));
@@ -25,9 +31,14 @@ public final class Sample {
     DefaultMetricsSystem.setMiniClusterMode(true);
     NameNode.format(conf);
     nameNode = NameNode.createNameNode(new String[0], conf);
-    DataNode.createDataNode(new String[0], conf);
+    for (int number = 0; number < dataNodes; number++) {
+      Configuration own = new Configuration(conf);
+      own.set("dfs.datanode.data.dir", "file://${hadoop.tmp.dir}/data" + number);
+      DataNode.createDataNode(new String[0], own);
+    }
     fs = (DistributedFileSystem) FileSystem.get(conf);
-    await(() -> fs.getDataNodeStats().length == 1 && fs.getStatus().getCapacity() > 0);
+    await(() ->
+        Stream.of(fs.getDataNodeStats()).filter(it -> it.getCapacity() > 0).count() == dataNodes);
   }
 
   /** Arguments: the sample, a work directory, the output, an address, a codec, a seed, steps. */
@@ -37,13 +48,16 @@ public final class Sample {
       if (args[0].equals("tokens")) {
         Tokens.configure(conf);
       }
-      Sample sample = new Sample(conf, args[2]);
+      Sample sample = new Sample(conf, args[2], args[0].equals("striped") ? 3 : 1);
       Workload workload = new Workload(sample.fs);
       if (args[0].equals("obstacles")) {
         workload.obstacles();
         sample.save();
       } else if (args[0].equals("tokens")) {
         sample.tokens(new Tokens(conf));
+      } else if (args[0].equals("striped")) {
+        Object stages = Class.forName("Striped").getDeclaredConstructor().newInstance();
+        ((Stages) stages).run(sample, sample.fs);
       } else if (args[0].equals("whole")) {
         workload.snapshotsOfTheRoot();
         sample.save();
@@ -116,7 +130,7 @@ public final class Sample {
 
   /** Saves an image and the answers. In safe mode, reading changes no access time. */
   @SuppressWarnings("deprecation")
-  private void save() throws Exception {
+  void save() throws Exception {
     fs.setSafeMode(SafeModeAction.SAFEMODE_ENTER);
     fs.saveNamespace();
     long txid = nameNode.getFSImage().getStorage().getMostRecentCheckpointTxId();

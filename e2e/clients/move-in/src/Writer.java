@@ -28,6 +28,7 @@ public final class Writer {
 
   private final DistributedFileSystem fs = connect();
   private final List<Rounds> writers = new ArrayList<>();
+  private final List<Stripes> stripes = new ArrayList<>();
   /** The description of each file and directory, by the tree that has it. */
   private final Map<Path, Map<Path, String>> remembered = new TreeMap<>();
   /** The SHA-256 of what was flushed to each. */
@@ -84,11 +85,21 @@ public final class Writer {
         abandon(path.suffix("-abandoned"));
         remember(path);
       }
+      case "add-striped" -> addStriped(path);
+      case "write-striped" -> {
+        Stripes.createDirectory(fs, path);
+        Stripes writer = new Stripes(connect(), path);
+        stripes.add(writer);
+        writer.start();
+      }
       case "remember" -> remember(path);
       case "forget" -> remembered.remove(path);
       case "delete" -> delete();
       case "close" -> {
         for (Rounds writer : writers) {
+          writer.finish();
+        }
+        for (Stripes writer : stripes) {
           writer.finish();
         }
       }
@@ -107,6 +118,23 @@ public final class Writer {
 
   private void remember(Path root) throws Exception {
     remembered.put(root, describe(root));
+  }
+
+  /** Adds a tree of striped files, and abandons a file in its first group. */
+  private void addStriped(Path root) throws Exception {
+    Stripes.createDirectory(fs, root);
+    for (int length : new int[] {0, 1, 5000, Stripes.GROUP, 2 * Stripes.GROUP + 7}) {
+      Contents.put(fs, new Path(root, "file-" + length), length);
+    }
+    // A client cannot flush a group, but it sends each packet that is full.
+    HdfsConfiguration conf = new HdfsConfiguration();
+    conf.setInt("dfs.client-write-packet-size", 600);
+    Path file = new Path(root, "abandoned");
+    byte[] sent = Contents.bytes(9 * 8192);
+    Contents.create(FileSystem.newInstance(conf), file).write(sent);
+    fs.rename(file, root.suffix("-abandoned"));
+    abandoned.put(root.suffix("-abandoned"), Contents.sha256(sent));
+    remember(root);
   }
 
   /** Flushes without recording a length, as HBase does, and never closes the file. */
@@ -138,6 +166,9 @@ public final class Writer {
       count += found.size();
     }
     for (Rounds writer : writers) {
+      count += writer.compare();
+    }
+    for (Stripes writer : stripes) {
       count += writer.compare();
     }
     return count;
@@ -189,6 +220,7 @@ public final class Writer {
             ((HdfsFileStatus) status).getFileId(),
             fs.getAclStatus(path),
             xattrs,
+            String.valueOf(fs.getErasureCodingPolicy(path)).replaceAll(",.*", ""),
             fs.getStoragePolicy(path).getName(),
             fs.getContentSummary(path),
             fs.getQuotaUsage(path).getTypeQuota(StorageType.DISK),

@@ -157,3 +157,25 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn negative_ids_count_only_if_a_counter_can_have_given_them_out() {
+    let (last_block, last_generation_stamp) = (BLOCK.id, 1002);
+    let pool =
+        BlockPool { last_block, last_generation_stamp, last_hdfs_group: 7, ..Default::default() };
+    let group = |number| metafs_types::striping::GroupId::numbered(number).get();
+    for (number, stamp, held_through, expected, highest_stamp) in [
+        (7, 1002, 0, Origin::Own, 1002),
+        (7, 1002, last_block, Origin::Held, 1002),
+        (8, 1002, 0, Origin::Foreign, 1002),
+        (8, 1003, 0, Origin::Future(group(8), 1003), 1003),
+        (1 << 50, 1 << 50, 0, Origin::Future(group(1 << 50), 1 << 50), 1 << 50),
+        // A random id of an old Hadoop.
+        (1 << 50, 1001, 0, Origin::Foreign, 0),
+    ] {
+        let (mut all, pool) = (holders("a"), BlockPool { held_through, ..pool.clone() });
+        (all[0].replica.block, all[0].replica.generation_stamp) = (group(number) + 3, stamp);
+        assert_eq!(origin(&pool, &[], group(number), &all), expected);
+        assert_eq!(highest([&all[0].replica]).stamp, highest_stamp);
+    }
+}

@@ -7,6 +7,7 @@ use metafs_namespace::{Action, Op};
 
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::datanode::replica;
+use crate::groups::model::{FULL, with_group};
 
 pub fn step(cluster: &mut Cluster, op: MoveOutOp) {
     cluster.apply(Op::MoveOut(op)).unwrap();
@@ -90,4 +91,28 @@ fn blocks_count_as_missing_as_soon_as_their_datanodes_are_stale() {
         found.first_missing.sort_unstable();
         assert_eq!((found.missing, found.first_missing), (2, vec![alone, open_alone]));
     }
+}
+
+#[test]
+fn a_group_counts_as_missing_once_too_few_of_its_datanodes_answer() {
+    let (mut cluster, id) = with_group(5);
+    stop(&mut cluster);
+    for (killed, expected) in [(0..2, vec![]), (2..4, vec![id])] {
+        killed.for_each(|at| cluster.datanodes[at].kill());
+        cluster.run(u32::try_from(STALE_AFTER.as_secs()).unwrap());
+        assert_eq!(absent(&cluster).unwrap().first_missing, expected);
+    }
+}
+
+#[test]
+fn a_group_is_unsettled_until_enough_different_datanodes_have_it() {
+    let mut cluster = Cluster::new(5);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    cluster.finish_group(id, FULL, &[(0, 0), (1, 0), (2, 1), (3, 1), (4, 1)]);
+    stop(&mut cluster);
+    cluster.run(DEAD_AFTER);
+    assert_eq!(absent(&cluster), Some(AbsentBlocks { unsettled: 1, ..Default::default() }));
+    step(&mut cluster, MoveOutOp::Cancel { never_handed_over: false });
+    cluster.run(2 * DEAD_AFTER);
+    assert_eq!(absent(&cluster), Some(AbsentBlocks::default()));
 }

@@ -154,7 +154,7 @@ fn nothing_is_left_of_followed_snapshots_after_their_deletion() {
 #[test]
 fn the_samples_have_every_opcode_that_changes_the_namespace() {
     let all = [0..=4, 7..=9, 13..=16, 22..=33, 40..=40, 43..=48].into_iter().flatten();
-    for images in Sample::sets() {
+    for images in Sample::versions() {
         let found = BTreeSet::from_iter(images[0].later_records().iter().map(|it| it.opcode));
         let missing = Vec::from_iter(all.clone().filter(|opcode| !found.contains(opcode)));
         assert!(missing.is_empty(), "{:?} lacks {missing:?}", images[0].image);

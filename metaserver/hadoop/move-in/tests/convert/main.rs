@@ -9,4 +9,5 @@ mod fuzz;
 mod later_image;
 mod samples;
 mod snapshots;
+mod striped;
 mod tokens;

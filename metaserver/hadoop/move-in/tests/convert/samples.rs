@@ -40,8 +40,13 @@ impl Sample {
             .collect()
     }
 
-    /// The images of each NameNode. `HDFS_SAMPLES` names further outputs of e2e/samples/hdfs/make.
+    /// The images of each NameNode.
     pub fn sets() -> Vec<Vec<Self>> {
+        [Self::versions(), vec![Self::of("striped")]].concat()
+    }
+
+    /// Those with all calls. `HDFS_SAMPLES` names further outputs of e2e/samples/hdfs/make.
+    pub fn versions() -> Vec<Vec<Self>> {
         let more = std::env::var_os("HDFS_SAMPLES").into_iter();
         let more: Vec<PathBuf> =
             more.flat_map(|list| Vec::from_iter(std::env::split_paths(&list))).collect();

@@ -83,7 +83,7 @@ impl Cluster {
     }
 
     /// The directory exists until the last value is dropped.
-    fn go_back(&self, layout_version: i32) -> Result<(Sample, Written, TempDir), BackError> {
+    pub fn go_back(&self, layout_version: i32) -> Result<(Sample, Written, TempDir), BackError> {
         let root = tempfile::tempdir().unwrap();
         let written = write(&self.export(), Target { layout_version, ..TARGET }, root.path())?;
         Ok((Sample::at(root.path()).remove(0), written, root))

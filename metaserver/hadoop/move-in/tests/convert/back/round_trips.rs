@@ -90,7 +90,7 @@ fn an_image_goes_back_with_the_records_that_the_name_node_wrote() {
 
 #[test]
 fn images_with_snapshots_go_back_without_them() {
-    for name in ["2.7.7", "2.10.2", "3.1.4", "3.5.0", "whole"] {
+    for name in ["2.7.7", "2.10.2", "3.1.4", "3.5.0", "whole", "striped"] {
         let sample = Sample::newest(name);
         let cluster = Cluster::serving(&sample.export().unwrap().0);
         assert!(assert_round_trip(&cluster, sample.directory.version.layout).left_out > 0);
