@@ -84,13 +84,11 @@ impl Copies {
     ) -> Result<Vec<Location>, Attempt> {
         let limit = group.rack_limit(round.spread);
         let most = if matches!(work, Work::Move(_)) { limit } else { usize::MAX };
-        let mut limits = vec![round.spread.per_rack(group.wanted().count()), limit, most];
-        limits.dedup();
         let mut staying = group.staying(holders);
         staying.retain(|own| !indices.contains(own.index()));
         let mut request = placement_request(state, round, row, holders, 1);
         let (mut targets, mut failure) = (Vec::<Location>::new(), Attempt::Accepted);
-        'limits: for per_rack in limits {
+        'limits: for per_rack in [limit].into_iter().chain((most > limit).then_some(most)) {
             while targets.len() < indices.count() {
                 let is_fit = |own: &Datanode| {
                     let old = staying.iter().filter(|it| it.standing.rack == own.rack);
@@ -102,7 +100,7 @@ impl Copies {
                 let (mut found, has_busy) =
                     self.choose(state, round, &mut request.clone(), &is_fit);
                 let Some(target) = found.pop() else {
-                    if has_busy && per_rack >= limit {
+                    if has_busy {
                         break 'limits;
                     }
                     if per_rack == most && targets.is_empty() {
@@ -118,7 +116,7 @@ impl Copies {
                     }
                     break;
                 };
-                request.excluded.push(target.datanode.registration.uuid.clone());
+                request.existing.push(target.datanode.registration.uuid.clone());
                 targets.push(target);
             }
         }

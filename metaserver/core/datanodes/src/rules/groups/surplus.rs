@@ -54,7 +54,9 @@ impl Group {
                 }
                 let safe = self.indices(holders, Holder::is_safe);
                 let has_spare = safe.count() > self.needed();
-                let surplus = if !safe.contains(same[0].index()) {
+                let is_stuck =
+                    gives_up && same.iter().any(|own| own.condition(&part) == Condition::Finishing);
+                let surplus = if is_stuck || !safe.contains(same[0].index()) {
                     self.unreplaced(same, holders, gives_up)
                 } else if has_spare || needs_room {
                     let (staying, limit) = (self.staying(holders), self.rack_limit(spread));
@@ -73,7 +75,10 @@ impl Group {
         Surplus { is_postponed, ..Surplus::default() }
     }
 
-    /// Chooses a bad replica of an index that has no safe one. The other indices stand in for it.
+    /// Chooses a bad replica for which the safe indices of the group stand in.
+    ///
+    /// The manager asks for room only after its wait for reports. A replica that is unfinished even
+    /// then has lost its writer.
     fn unreplaced<'a>(
         &self,
         same: &'a [Holder],
@@ -85,15 +90,18 @@ impl Group {
         let can_rebuild = others.count() >= self.needed().max(1);
         let is_useless = |own: &Holder| match self.condition(own) {
             _ if self.part(own).length == 0 => true,
-            Condition::Good | Condition::Finishing => false,
+            Condition::Good => false,
             Condition::Outdated => true,
-            Condition::Corrupt | Condition::Newer => needs_room && own.standing.is_in_service(),
+            Condition::Corrupt | Condition::Newer | Condition::Finishing => {
+                needs_room && own.standing.is_in_service()
+            }
         };
         let found =
             same.iter().find(|own| can_rebuild && !own.standing.is_stale && is_useless(own));
         // The report of a replica that is being finished needs no full report.
-        let waits =
-            |own: &Holder| own.standing.is_live && self.condition(own) != Condition::Finishing;
+        let waits = |own: &Holder| {
+            own.standing.is_live && (needs_room || self.condition(own) != Condition::Finishing)
+        };
         let is_postponed = found.is_none() && same.iter().any(waits);
         Surplus { delete: Vec::from_iter(found), keep, is_postponed }
     }

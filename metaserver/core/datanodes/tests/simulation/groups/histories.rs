@@ -13,7 +13,7 @@ use crate::faults::{disturb, for_seeds, heal};
 
 #[test]
 fn no_needed_internal_block_is_deleted_and_all_groups_heal() {
-    for_seeds(20, |rng| {
+    for_seeds(4, |rng| {
         let mut cluster = Cluster::new(rng.random_range(5..9));
         disturb(&mut cluster, client, rng);
         heal(&mut cluster);

@@ -117,3 +117,15 @@ fn a_repair_chooses_the_rack_and_the_storage_type_that_the_group_lacks() {
     assert!(ids.iter().all(|id| cluster.holders(id + 4) == [7]));
     assert_eq!(cluster.commands, 16);
 }
+
+#[test]
+fn nothing_moves_while_the_other_rack_is_full_but_losses_are_repaired() {
+    let (mut cluster, id) = with_group(7);
+    cluster.datanodes[6].remaining = 0;
+    cluster.set_racks("aaaaaab");
+    cluster.run(10);
+    assert_eq!((counts(&cluster).under_replicated, cluster.commands), (1, 0));
+    cluster.damage_internal(id, 0);
+    cluster.run(10);
+    assert_eq!(cluster.holders(id), [5]);
+}

@@ -129,3 +129,17 @@ fn a_committed_group_with_newer_blocks_is_not_cut() {
     let status = cluster.status();
     assert_eq!((status.missing, status.under_replicated, cluster.commands), (0, 1, 0));
 }
+
+#[test]
+fn a_block_that_is_never_finished_makes_room_after_the_wait_for_its_report() {
+    let mut cluster = Cluster::new(5);
+    let id = cluster.write_group(FULL, &[0, 1, 2, 3, 4]);
+    let state = ReplicaState::BeingWritten;
+    let unfinished = Replica { state, length: 0, ..cluster.datanodes[0].disk[&id] };
+    cluster.datanodes[0].store(unfinished);
+    cluster.promised.insert(id, (0, 0));
+    cluster.run(15);
+    assert_eq!(cluster.commands, 0);
+    cluster.run(20);
+    assert_eq!(cluster.places(id), [[0], [1], [2], [3], [4]]);
+}
