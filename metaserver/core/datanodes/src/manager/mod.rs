@@ -37,7 +37,7 @@ use metafs_namespace::features::{GIVE_UP_BLOCK, PIECES};
 use metafs_namespace::rows::parallel::in_parallel;
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{Action, Restriction, Rows, RowsError, View};
-use metafs_types::striping::{GroupId, block_number};
+use metafs_types::striping::{GroupId, block_number, row_id};
 
 use crate::block_set::{BlockQueue, BlockSet};
 use crate::rules::groups::Spread;
@@ -314,8 +314,8 @@ impl Manager {
             [&mut leadership.changed, &mut leadership.bulk_changed, &mut leadership.lost]
                 .map(std::mem::take)
         });
-        let [changed, mut bulk_changed, lost] =
-            reported.unwrap_or_default().map(BlockSet::into_rows);
+        let [changed, bulk_changed, lost] = reported.unwrap_or_default();
+        let (mut bulk_changed, lost) = (bulk_changed.into_rows(), lost.into_rows());
         urgent.insert_all(&changed);
         urgent.extend(changes.blocks);
         self.lost.blocks.insert_all(&lost);
@@ -450,8 +450,11 @@ impl Manager {
         may_copy: bool,
     ) -> Result<(), RowsError> {
         let datanodes = Arc::clone(&self.datanodes);
+        // An internal block has no row of its own, and would look removed.
+        let mut ids = Vec::from_iter(ids.iter().copied().map(row_id));
+        ids.dedup();
         self.checks += ids.len() as u64;
-        let found = block_scan::look_up(view, ids)?;
+        let found = block_scan::look_up(view, &ids)?;
         // Choosing the targets of a copy looks at hundreds of DataNodes if few can take it.
         for ids in ids.chunks(if may_copy { SLICE / 8 } else { SLICE }) {
             datanodes.state.write_slice(|state| {
