@@ -266,7 +266,8 @@ impl Cluster {
                 View::new(rows).unwrap().block_by_id(id).unwrap().is_some()
             };
             // An excess replica may still be deleted after its block was removed.
-            let is_gone = self.holders(id).is_empty() && self.promised[&id].1 == 0;
+            // No replica is promised of an internal block without bytes.
+            let is_gone = self.holders(id).is_empty() && matches!(self.promised[&id], (1.., 0));
             let is_short_of_space = self.datanodes.iter().any(|datanode| datanode.remaining == 0);
             assert!(
                 !(is_gone && self.backup.iter().any(is_in)) || is_short_of_space,
