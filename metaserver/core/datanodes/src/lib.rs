@@ -208,6 +208,8 @@ pub struct BlockRisks {
     pub removed: u64,
     /// Under-replicated blocks with at most one replica in service. They are copied first.
     pub last_replica: u64,
+    /// Under-replicated blocks that lack no replica, but are badly spread.
+    pub misplaced: u64,
     pub groups: GroupCounts,
 }
 
@@ -219,6 +221,7 @@ pub struct GroupCounts {
     pub corrupt: u64,
     /// Groups that have no spare index in service.
     pub last_replica: u64,
+    pub misplaced: u64,
     /// Internal blocks.
     pub pending_deletions: u64,
     pub from_future: u64,

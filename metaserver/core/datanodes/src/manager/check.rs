@@ -231,6 +231,7 @@ impl Manager {
         if let Some(shortage) = rules::shortage(block, replication, holders, round.has_racks) {
             self.findings.under_replicated.insert(id);
             self.findings.last_replica.set(id, shortage.1 == Priority::LastReplica);
+            self.findings.misplaced.set(id, shortage.1 == Priority::Misplaced);
             let attempt =
                 self.copies.request(state, round, &stored.block, holders, shortage, may_copy);
             needs_room = self.note_attempt(id, attempt, may_copy);
@@ -293,6 +294,7 @@ impl Findings {
         let Self {
             under_replicated,
             last_replica,
+            misplaced,
             missing,
             missing_unreplicated,
             unreported,
@@ -307,6 +309,7 @@ impl Findings {
             set.remove(id);
         }
         last_replica.remove(id);
+        misplaced.remove(id);
         missing_unreplicated.remove(id);
         unreported.remove(id);
         removed.remove(id);

@@ -30,6 +30,7 @@ impl Manager {
         if let Some(shortage) = group.shortage(holders, round.spread) {
             self.findings.under_replicated.set(id, is_readable);
             self.findings.last_replica.set(id, is_readable && shortage.1 == Priority::LastReplica);
+            self.findings.misplaced.set(id, is_readable && shortage.1 == Priority::Misplaced);
             let attempt =
                 self.copies.request_group(state, round, (row, group), holders, shortage, may_copy);
             needs_room = self.note_attempt(id, attempt, may_copy);
@@ -58,6 +59,7 @@ impl Manager {
             missing: found.missing.groups(),
             corrupt: found.corrupt.groups(),
             last_replica: found.last_replica.groups(),
+            misplaced: found.misplaced.groups(),
             pending_deletions: self.internal_deletions + found.throttled.blocks.groups(),
             from_future: if is_behind { future.count() as u64 } else { 0 },
         }

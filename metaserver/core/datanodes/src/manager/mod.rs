@@ -141,6 +141,8 @@ struct Findings {
     under_replicated: BlockSet,
     /// Those of `under_replicated` with at most one replica in service.
     last_replica: BlockSet,
+    /// Those of `under_replicated` that are only badly spread.
+    misplaced: BlockSet,
     missing: BlockSet,
     /// Those of `missing` with the replication factor 1.
     missing_unreplicated: BlockSet,
@@ -520,6 +522,7 @@ impl Manager {
                 unreported: self.findings.unreported.len(),
                 removed: self.findings.removed.len(),
                 last_replica: self.findings.last_replica.len(),
+                misplaced: self.findings.misplaced.len(),
                 groups,
             };
             leadership.checks = self.checks;

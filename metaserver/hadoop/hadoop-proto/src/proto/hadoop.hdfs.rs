@@ -1817,6 +1817,8 @@ pub struct GetFsReplicatedBlockStatsResponseProto {
     pub pending_deletion_blocks: u64,
     #[prost(uint64, optional, tag = "7")]
     pub highest_prio_low_redundancy_blocks: ::core::option::Option<u64>,
+    #[prost(uint64, optional, tag = "8")]
+    pub badly_distributed_blocks: ::core::option::Option<u64>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetFsEcBlockGroupStatsResponseProto {
@@ -1832,6 +1834,8 @@ pub struct GetFsEcBlockGroupStatsResponseProto {
     pub pending_deletion_blocks: u64,
     #[prost(uint64, optional, tag = "6")]
     pub highest_prio_low_redundancy_blocks: ::core::option::Option<u64>,
+    #[prost(uint64, optional, tag = "7")]
+    pub badly_distributed_blocks: ::core::option::Option<u64>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct GetDatanodeReportRequestProto {

@@ -168,6 +168,7 @@ pub(super) async fn replicated_block_stats(call: &mut Call<'_>, _request: &[u8])
         blocks_in_future: blocks.from_future.saturating_sub(groups.from_future),
         pending_deletion_blocks: blocks.pending_deletions.saturating_sub(groups.pending_deletions),
         missing_repl_one_blocks: risks.missing_unreplicated,
+        badly_distributed_blocks: Some(risks.misplaced.saturating_sub(groups.misplaced)),
         highest_prio_low_redundancy_blocks: Some(
             risks.last_replica.saturating_sub(groups.last_replica),
         ),
@@ -184,6 +185,7 @@ pub(super) async fn block_group_stats(call: &mut Call<'_>, _request: &[u8]) -> C
         blocks_in_future: groups.from_future,
         pending_deletion_blocks: groups.pending_deletions,
         highest_prio_low_redundancy_blocks: Some(groups.last_replica),
+        badly_distributed_blocks: Some(groups.misplaced),
     })
 }
 
