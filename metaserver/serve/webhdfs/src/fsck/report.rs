@@ -2,6 +2,8 @@
 //!
 //! The texts are those of HDFS (`NamenodeFsck`), because scripts search for them.
 
+use std::collections::BTreeSet;
+
 use metafs_datanodes::losses::Obstacle;
 use metafs_datanodes::{AdminState, BlockHealth, Location, STALE_AFTER};
 use metafs_frontend::needed_replicas;
@@ -89,12 +91,16 @@ impl CheckedBlock<'_> {
         let (pool, block) = (self.pool, self.stored.block);
         let state = match self.state() {
             State::BeingWritten => format!("Expected_repl={}", replicas.len()),
+            State::Missing if self.stored.striping.is_some() => {
+                format!("MISSING! Live_repl={}", self.health.in_service)
+            }
             State::Missing => "MISSING!".to_owned(),
             State::Readable | State::Corrupt | State::Accepted => {
                 format!("Live_repl={}", self.health.in_service)
             }
         };
         let place = |Location { datanode, storage, kind, index, .. }: &Location| {
+            let index = index.filter(|_| !self.is_in_progress);
             let id = index.map(|index| (block.id | u64::from(index)).cast_signed());
             let name = id.map(|id| format!("blk_{id}:")).unwrap_or_default();
             let kind = kind.name();
@@ -118,6 +124,13 @@ impl CheckedBlock<'_> {
     pub(super) fn details(&self, path: &str, replicas: &[(Location, bool)]) -> String {
         use ReplicaStatus::*;
         let (id, expected) = (self.stored.block.id.cast_signed(), self.replication);
+        let is_live = |(at, is_excess): &&(Location, bool)| {
+            matches!(ReplicaStatus::of(at, *is_excess), Healthy | Stale)
+        };
+        let indices =
+            Vec::from_iter(replicas.iter().filter(is_live).filter_map(|(at, _)| at.index));
+        let doubles = indices.len() - indices.iter().collect::<BTreeSet<_>>().len();
+        let redundant = doubles + replicas.iter().filter(|(_, is_excess)| *is_excess).count();
         let mut replicas = Vec::from_iter(
             replicas
                 .iter()
@@ -138,7 +151,11 @@ impl CheckedBlock<'_> {
             ("corrupted", &[Corrupt]),
         ] {
             let count = replicas.iter().filter(|(status, _)| counted.contains(status)).count();
+            let count = if counted.contains(&Healthy) { count - doubles } else { count };
             text += &format!("No. of {name} Replica: {count}\n");
+        }
+        if self.stored.striping.is_some() {
+            text += &format!("No. of redundant Replica: {redundant}\n");
         }
         for (status, datanode) in replicas {
             let (host, rack, word) =

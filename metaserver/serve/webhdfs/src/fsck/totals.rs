@@ -143,6 +143,12 @@ impl Section {
         let all = self.blocks.count;
         let mut lines = vec![self.heading("Erasure Coded Block Groups")];
         lines.extend(self.findings("block group", shows_store));
+        if self.readable() < all {
+            lines.push(format!(
+                "  UNRECOVERABLE BLOCK GROUPS:\t{}",
+                share(all - self.readable(), all)
+            ));
+        }
         lines.extend([
             format!(" Minimally erasure-coded block groups:\t{}", share(self.readable(), all)),
             format!(" Over-erasure-coded block groups:\t{}", share(self.over_replicated, all)),
