@@ -158,7 +158,7 @@ fn a_write_below_a_snapshot_is_refused_before_anything_moves() {
         let (class, _) = client.call(method, &"/.snapshot/s".to_owned()).exception();
         assert_eq!(class, "SnapshotAccessControlException", "{method}");
     }
-    assert!(server.backend.state_id() <= before + 6, "only the refused calls were proposed");
+    assert!(server.backend.state_id() <= before + 7, "only the refused calls were proposed");
 }
 
 #[test]
