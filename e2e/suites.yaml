@@ -518,8 +518,8 @@ campaigns:
     short: [--minutes 1]
     run: use_last_release; soak_servers upgrade "$@"
   - name: blocks
-    options: '[--minutes N] [--seed S] [--backup 0] [--interval SECONDS]'
-    short: [--minutes 1]
+    options: '[--minutes N] [--seed S] [--backup 0] [--interval SECONDS] [--striped 1]'
+    short: [--minutes 1, --minutes 1 --striped 1]
     run: soak_blocks blocks "$@"
   - name: hbase
     options: '[--minutes N]'

@@ -135,9 +135,10 @@ final class Cluster {
       FileStatus file = files.next();
       for (LocatedBlock block : client.blocks(file.getPath().toUri().getPath())) {
         // The blocks of an inline file have no generation stamp, and no replicas.
-        if (block.getBlock().getGenerationStamp() != 0) {
-          uses.computeIfAbsent(block.getBlock().getBlockName(), name -> new ArrayList<>())
-              .add(new Use(file, block, isLive));
+        if (block.getBlock().getGenerationStamp() == 0) continue;
+        for (LocatedBlock part : Stripes.parts(block)) {
+          uses.computeIfAbsent(part.getBlock().getBlockName(), name -> new ArrayList<>())
+              .add(new Use(file, part, isLive));
         }
       }
     }
@@ -155,7 +156,9 @@ final class Cluster {
   private void assertReplicas(List<Use> uses, List<Node.Replica> all) throws IOException {
     Use first = uses.get(0);
     String message = first.file.getPath() + " has " + first.block + ", and the disks have " + all;
-    if (first.isLive && uses.size() == 1) {
+    if (first.file.isErasureCoded()) {
+      assertEquals(message, 1, all.size());
+    } else if (first.isLive && uses.size() == 1) {
       assertEquals(message, neededReplicas(first.file), all.size());
     } else if (!isTiered) {
       int largest = uses.stream().mapToInt(use -> use.file.getReplication()).max().getAsInt();

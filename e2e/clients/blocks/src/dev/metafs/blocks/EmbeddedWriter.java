@@ -26,6 +26,7 @@ final class EmbeddedWriter implements Writer {
     switch (words[0]) {
       case "create" -> out = client.create(words[1], Integer.parseInt(words[2]));
       case "append" -> out = client.fs.append(new Path(words[1]));
+      case "append-block" -> out = client.fs.append(new Path(words[1]), true);
       case "write" ->
           out.write(Client.randomBytes(Long.parseLong(words[1]), Integer.parseInt(words[2])));
       case "hflush" -> out.hflush();

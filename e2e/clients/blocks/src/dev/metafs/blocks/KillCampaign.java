@@ -9,14 +9,15 @@ import dev.metafs.support.Conditions;
 import dev.metafs.support.Servers;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.hadoop.hdfs.tools.DebugAdmin;
 
 /** Kills servers, DataNodes and clients while files change. No byte may be lost, and no space. */
 final class KillCampaign {
@@ -29,7 +30,9 @@ final class KillCampaign {
     LEADER,
     SERVERS,
     DATANODE,
-    CLIENT
+    CLIENT,
+    CORRUPTION,
+    DECOMMISSION
   }
 
   private final Campaign campaign;
@@ -42,30 +45,48 @@ final class KillCampaign {
   /** Null if the replicas alone must keep the files. */
   private final BlockBackup backup;
 
+  private final boolean isStriped;
+  /** In this round, the first one is killed, and the second one is decommissioned. */
+  private List<Node> drawn;
+
+  private DamagedGroup damaged;
+
   private KillCampaign(Campaign campaign, Cluster cluster) {
     this.campaign = campaign;
     this.cluster = cluster;
     random = new Random(campaign.number("--seed"));
+    isStriped = campaign.number("--striped") != 0;
     victim = new ProcessWriter(cluster.processes, "writer");
     backup = campaign.number("--backup") == 0 ? null : new BlockBackup(cluster);
   }
 
   public static void main(String[] arguments) {
     String seed = Integer.toUnsignedString(new Random().nextInt());
-    var defaults = Map.of("--minutes", "10", "--seed", seed, "--backup", "1", "--interval", "1");
+    var defaults =
+        Map.of(
+            "--minutes", "10", "--seed", seed, "--backup", "1", "--interval", "1",
+            "--striped", "0");
     Campaign campaign = new Campaign(arguments, defaults);
+    Map<String, String> settings = new HashMap<>(ClusterTest.QUICK);
+    if (campaign.number("--striped") != 0) settings.putAll(Stripes.SETTINGS);
     campaign.run(
-        ClusterTest.QUICK,
-        Duration.ofMinutes(10),
-        cluster -> new KillCampaign(campaign, cluster).run());
+        settings, Duration.ofMinutes(10), cluster -> new KillCampaign(campaign, cluster).run());
   }
 
   private String run() throws Exception {
-    cluster.addProcesses(4);
+    cluster.addProcesses(isStriped ? 1 : 4);
+    if (isStriped) {
+      // A group still has room while one DataNode is dead, and another one leaves.
+      cluster.addEmbedded(Stripes.WIDTH + 1);
+      Stripes.mkdir(cluster.client, DamagedGroup.DIRECTORY);
+    }
     cluster.servers.change("datanodes dead-after " + DEAD_AFTER_SECONDS);
     for (int i = 0; i < WRITERS; i++) {
       Writer writer = i == 0 ? victim : new EmbeddedWriter(cluster.conf);
       Workload workload = new Workload(campaign, cluster, writer, "writer" + i, random.nextLong());
+      // One writer stays with replicas, because both kinds of blocks share their manager.
+      workload.isStriped = isStriped && i != 1;
+      if (workload.isStriped) Stripes.mkdir(cluster.client, "/writer" + i);
       // The last writer has none, so that its deletions free replicas and objects at once.
       if (i < WRITERS - 1) workload.snapshots = new Snapshots(cluster.client, "/writer" + i);
       workload.step();
@@ -80,6 +101,7 @@ final class KillCampaign {
       campaign.log("round " + ++rounds + ": " + totals());
     } while (Conditions.secondsSince(start) < campaign.seconds());
     cluster.client.awaitHealthy();
+    if (isStriped) verifyParity();
     for (Workload workload : workloads) {
       if (workload.snapshots != null) workload.snapshots.deleteAll();
     }
@@ -91,6 +113,9 @@ final class KillCampaign {
 
   /** Injects each kind of fault once, in random order. Then repairs and checks everything. */
   private void round() throws Exception {
+    drawn = new ArrayList<>(cluster.nodes);
+    Collections.shuffle(drawn, random);
+    if (isStriped) damaged = new DamagedGroup(cluster, drawn.subList(2, drawn.size()), random);
     AtomicBoolean isOver = new AtomicBoolean();
     List<Future<?>> running = new ArrayList<>();
     for (Workload workload : workloads) {
@@ -105,7 +130,8 @@ final class KillCampaign {
       running.add(disturbStore());
       running.add(Campaign.inBackground(() -> keepVerifying(isOver)));
     }
-    List<Fault> faults = Arrays.asList(Fault.values());
+    List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
+    if (!isStriped) faults.removeAll(List.of(Fault.CORRUPTION, Fault.DECOMMISSION));
     Collections.shuffle(faults, random);
     for (Fault fault : faults) {
       awaitProgress(running);
@@ -117,6 +143,24 @@ final class KillCampaign {
     reportUnfinishedReplicas();
     cluster.awaitExactReplicas();
     for (Workload workload : workloads) workload.verify();
+    if (isStriped) eventually(damaged::verify);
+  }
+
+  /** Healthy reads never touch parity. So Hadoop checks it, and then readers must use it. */
+  private void verifyParity() throws Exception {
+    List<Workload> striped = workloads.stream().filter(own -> own.isStriped).toList();
+    List<String> paths = striped.stream().flatMap(own -> own.paths().stream()).toList();
+    for (String path : paths) {
+      var result = cluster.client.run(() -> new DebugAdmin(cluster.conf), "verifyEC -file " + path);
+      result.mentions("group status: OK");
+    }
+    List<Node> stopped = drawn.subList(drawn.size() - Stripes.PARITY, drawn.size());
+    campaign.log("%d files pass verifyEC; reading without %s".formatted(paths.size(), stopped));
+    // No repair may help the readers.
+    cluster.servers.change("datanodes dead-after 600");
+    for (Node node : stopped) node.stop();
+    for (Workload workload : striped) workload.verifyContents();
+    for (Node node : stopped) restart(node);
   }
 
   /** Turns tiering on or off, and waits until the replicas have followed. */
@@ -225,12 +269,17 @@ final class KillCampaign {
         campaign.log("killing a client");
         victim.kill();
       }
+      case CORRUPTION -> {
+        campaign.log("damaging index " + damaged.index() + " of a group");
+        running.add(Campaign.inBackground(damaged::damage));
+      }
+      case DECOMMISSION -> running.add(Campaign.inBackground(() -> replace(drawn.get(1))));
     }
   }
 
   /** Kills a DataNode. It stays down during the next faults, in half of the cases until dead. */
   private Future<?> killDataNode() throws Exception {
-    Node node = pick(cluster.nodes);
+    Node node = drawn.get(0);
     int seconds = random.nextInt(2 * DEAD_AFTER_SECONDS);
     boolean losesVolume = random.nextInt(4) == 0;
     campaign.log(
@@ -240,12 +289,29 @@ final class KillCampaign {
     return Campaign.inBackground(
         () -> {
           TimeUnit.SECONDS.sleep(seconds);
-          node.start();
-          // Until it answers, the leader may still report the state of the killed process.
-          eventually(() -> cluster.client.dfsadmin("-getVolumeReport " + node.rpcAddress()));
-          cluster.servers.awaitDatanode(node.address(), "live", true);
+          restart(node);
           return null;
         });
+  }
+
+  /** Decommissions a DataNode, and puts it back into service with an empty volume. */
+  private Void replace(Node node) throws Exception {
+    campaign.log("decommissioning " + node);
+    cluster.servers.change("datanodes decommission " + node.address());
+    cluster.servers.awaitDatanode(node.address(), "adminState", "Decommissioned");
+    campaign.log("emptying the decommissioned " + node);
+    node.stop();
+    node.emptyVolume();
+    restart(node);
+    cluster.servers.change("datanodes recommission " + node.address());
+    return null;
+  }
+
+  private void restart(Node node) throws Exception {
+    node.start();
+    // Until it answers, the leader may still report the state of the killed process.
+    eventually(() -> cluster.client.dfsadmin("-getVolumeReport " + node.rpcAddress()));
+    cluster.servers.awaitDatanode(node.address(), "live", true);
   }
 
   private <T> T pick(List<T> choices) {

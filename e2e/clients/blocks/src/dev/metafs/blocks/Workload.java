@@ -3,6 +3,7 @@ package dev.metafs.blocks;
 import static dev.metafs.blocks.Client.BLOCK;
 import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertArrayEquals;
+import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
 import java.io.IOException;
@@ -29,6 +30,9 @@ final class Workload {
   int takenSnapshots;
   /** Null for a directory without snapshots. */
   Snapshots snapshots;
+
+  /** Striped files cannot be flushed or truncated, and each append starts a group. */
+  boolean isStriped;
 
   private final Campaign campaign;
   private final Cluster cluster;
@@ -67,9 +71,12 @@ final class Workload {
         assertTrue(path, client.fs.delete(new Path(path), false));
         files.remove(path);
       }
-      case 1 -> assertTrue(path, client.fs.setReplication(new Path(path), replication));
-      case 2 -> truncate(path, random.nextInt(files.get(path).length + 1));
-      default -> write(path, "append " + path);
+      case 1 -> assertEquals(path, !isStriped, client.fs.setReplication(new Path(path), replication));
+      case 2 -> {
+        if (isStriped) rename(path);
+        else truncate(path, random.nextInt(files.get(path).length + 1));
+      }
+      default -> write(path, (isStriped ? "append-block " : "append ") + path);
     }
   }
 
@@ -85,6 +92,10 @@ final class Workload {
     if (snapshots != null) snapshots.verify();
   }
 
+  List<String> paths() {
+    return List.copyOf(files.keySet());
+  }
+
   /** Deletes any one of the older snapshots if there are too many. */
   private void takeSnapshot() throws IOException {
     List<String> older = snapshots.names();
@@ -98,8 +109,11 @@ final class Workload {
       for (LocatedBlock block : client.blocks(file.getKey())) {
         int from = (int) block.getStartOffset();
         byte[] part = Arrays.copyOfRange(file.getValue(), from, from + (int) block.getBlockSize());
-        for (var replica : replicas.getOrDefault(block.getBlock().getBlockName(), List.of())) {
-          assertArrayEquals(replica.toString(), part, Files.readAllBytes(replica.file().toPath()));
+        for (var stored : Stripes.stored(block, part).entrySet()) {
+          for (var replica : replicas.getOrDefault(stored.getKey(), List.of())) {
+            byte[] found = Files.readAllBytes(replica.file().toPath());
+            assertArrayEquals(replica.toString(), stored.getValue(), found);
+          }
         }
       }
     }
@@ -128,10 +142,10 @@ final class Workload {
       mayOpenLater = false;
       for (int parts = random.nextInt(1, 5); parts > 0; parts--) {
         long seed = random.nextLong();
-        int length = random.nextInt(1, BLOCK);
+        int length = random.nextInt(1, isStriped ? 2 * BLOCK : BLOCK);
         content = Client.concat(content, Client.randomBytes(seed, length));
         writer.call("write " + seed + " " + length);
-        if (random.nextBoolean()) {
+        if (!isStriped && random.nextBoolean()) {
           writer.call("hflush");
           flushed = content.length;
         }

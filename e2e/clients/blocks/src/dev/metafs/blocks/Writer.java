@@ -7,7 +7,7 @@ interface Writer {
   /** Starts the client unless it runs. */
   void start() throws IOException;
 
-  /** Runs create PATH REPLICATION, append PATH, write SEED LENGTH, hflush or close. */
+  /** Runs create PATH REPLICATION, append[-block] PATH, write SEED LENGTH, hflush or close. */
   void call(String command) throws IOException;
 
   void kill() throws Exception;
