@@ -107,4 +107,5 @@ lose_all_disks() {
   must "the cluster is made writable" make_writable
   must "the leader verifies the backup" on_leader backup verify --on-leader
   must "the cluster becomes healthy" becomes_healthy
+  must "the rebuilt parity is right" load verify-parity
 }
