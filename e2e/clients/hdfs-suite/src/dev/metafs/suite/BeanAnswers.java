@@ -30,7 +30,8 @@ final class BeanAnswers {
     read("CorruptBlocks", "FSNamesystem.getCorruptReplicaBlocks BlockManager.getCorruptBlocks");
     read("ExcessBlocks", "BlockManager.getExcessBlocksCount");
     read("MissingBlocks", "FSNamesystem.getMissingBlocksCount BlockManager.getMissingBlocksCount");
-    read("LowRedundancyBlocks", "BlockManager.getLowRedundancyBlocksCount");
+    read("LowRedundancyBlocks",
+        "BlockManager.getLowRedundancyBlocksCount BlockManager.numOfUnderReplicatedBlocks");
     read("PendingDeletionBlocks", "BlockManager.getPendingDeletionBlocksCount");
     read("PendingReconstructionBlocks", "BlockManager.getPendingReconstructionBlocksCount");
     read("NumLiveDataNodes", "DatanodeManager.getNumLiveDataNodes");

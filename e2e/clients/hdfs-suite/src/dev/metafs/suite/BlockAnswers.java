@@ -89,12 +89,14 @@ final class BlockAnswers {
     return new int[] {Set.copyOf(racks).size(), racks.size(), repairs, (int) domains};
   }
 
+  static String fsck(Target it, Block block) throws IOException {
+    String user = it.server().superuser().getShortUserName();
+    return it.server().get("web", "/fsck?ugi=" + user + "&blockId=" + block.getBlockName());
+  }
+
   /** Returns the rack of each replica for which fsck shows this state. */
   private static List<String> racks(Target it, Block block, String state) throws IOException {
-    String user = it.server().superuser().getShortUserName();
-    String report =
-        it.server().get("web", "/fsck?ugi=" + user + "&blockId=" + block.getBlockName());
-    return Pattern.compile(": [^/\\s]*(/\\S*) +is " + state).matcher(report).results()
+    return Pattern.compile(": [^/\\s]*(/\\S*) +is " + state).matcher(fsck(it, block)).results()
         .map(match -> match.group(1))
         .toList();
   }

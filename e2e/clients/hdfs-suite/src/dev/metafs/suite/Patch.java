@@ -44,8 +44,9 @@ public final class Patch {
       NAMES + "INode", NAMES + "INodeWithAdditionalFields", NAMES + "INodeDirectory",
       NAMES + "INodeFile", NAMES + "DirectoryWithQuotaFeature", BLOCKS + "BlockManager",
       BLOCKS + "DatanodeManager", BLOCKS + "DatanodeAdminManager", BLOCKS + "DatanodeDescriptor",
-      BLOCKS + "DatanodeStorageInfo", "hdfs.qjournal.MiniJournalCluster",
-      "ipc.RetryCache", "ipc.metrics.RetryCacheMetrics");
+      BLOCKS + "DatanodeStorageInfo", BLOCKS + "BlockInfo", BLOCKS + "BlockInfoStriped",
+      BLOCKS + "NumberReplicas", NAMES + "ErasureCodingPolicyManager",
+      "hdfs.qjournal.MiniJournalCluster", "ipc.RetryCache", "ipc.metrics.RetryCacheMetrics");
   /** Helpers with which tests reach into the NameNode. They lose all their methods. */
   private static final List<String> ADAPTERS =
       List.of(NAMES + "NameNodeAdapter", BLOCKS + "BlockManagerTestUtil");

@@ -22,6 +22,7 @@ public final class StandIn {
     NameNodeAnswers.register();
     NamespaceAnswers.register();
     BlockAnswers.register();
+    StripeAnswers.register();
     DataNodeAnswers.register();
     BeanAnswers.register();
     Zones.register();
