@@ -12,6 +12,7 @@ use crate::command::{CreateOptions, IfExists};
 use crate::error::{ErrorKind, Failure, FsError};
 use crate::events::Event;
 use crate::events::ops::created;
+use crate::features::ERASURE_CODING;
 use crate::inode::layout::Layout;
 use crate::inode::{FileBody, OpenFile, Striped};
 use crate::keys;
@@ -73,7 +74,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 ),
             );
         }
-        verify_replication(path, options.replication)?;
+        // Older formats report this error before all that concern the path.
+        if !self.state.format.has(ERASURE_CODING) {
+            verify_replication(path, options.replication)?;
+        }
         if let Some(holder) = holder {
             check_holder(holder)?;
         }
@@ -106,6 +110,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             None => {}
         }
         let ec_policy = self.ec_policy_of_new(&resolved, ec_policy, size)?;
+        let replication = if ec_policy.is_some() { 1 } else { options.replication };
+        verify_replication(path, replication)?;
         let zone = zones::nearest(&resolved.inodes).cloned();
         if zone.is_some() && holder.is_none() {
             return Err(zones::no_inline_content(path).into());
@@ -124,7 +130,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         self.verify_inline_bytes(actor, owner, (content.len() as u64).saturating_sub(freed))?;
         let file = FileBody {
             length: content.len() as u64,
-            replication: if ec_policy.is_some() { 1 } else { options.replication },
+            replication,
             block_size: options.block_size,
             striped: ec_policy.map(Striped::of),
             lease: holder.map(|holder| OpenFile {

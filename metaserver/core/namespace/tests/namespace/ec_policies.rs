@@ -102,6 +102,20 @@ fn a_removed_policy_cannot_be_chosen_but_stays_on_directories_and_in_retries() {
 }
 
 #[test]
+fn only_a_striped_file_ignores_an_invalid_replication() {
+    let mut fs = with_policy();
+    let [striped, replicated] = [create("/e/f", None), create("/e/g", Some(0))].map(|mut it| {
+        if let Mutation::Create { options, .. } = &mut it {
+            options.replication = 0;
+        }
+        it
+    });
+    fs.must(striped);
+    assert_eq!(fs.status("/e/f").unwrap().replication, 1);
+    assert!(fs.mutate(replicated).unwrap_err().message.contains("replication factor of 0"));
+}
+
+#[test]
 fn invalid_requests_are_refused_with_their_reason() {
     let mut fs = with_policy();
     fs.must(put("/file", ""));
