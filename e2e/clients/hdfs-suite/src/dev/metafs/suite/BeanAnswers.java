@@ -28,6 +28,7 @@ final class BeanAnswers {
     read("State", "NameNode.getState FSNamesystem.getHAState");
     read("BlocksTotal", "BlockManager.getTotalBlocks");
     read("CorruptBlocks", "FSNamesystem.getCorruptReplicaBlocks BlockManager.getCorruptBlocks");
+    read("CorruptECBlockGroups", "BlockManager.getCorruptECBlockGroups");
     read("ExcessBlocks", "BlockManager.getExcessBlocksCount");
     read("MissingBlocks", "FSNamesystem.getMissingBlocksCount BlockManager.getMissingBlocksCount");
     read("LowRedundancyBlocks",

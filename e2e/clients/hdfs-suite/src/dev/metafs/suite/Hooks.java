@@ -11,6 +11,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.hdfs.DFSClientFaultInjector;
 import org.apache.hadoop.hdfs.MiniDFSCluster;
@@ -159,6 +160,7 @@ public final class Hooks {
     UserGroupInformation.reset();
     UserGroupInformation.setShouldRenewImmediatelyForTests(false);
     Groups.reset();
+    FileSystem.clearStatistics();
     StaticMapping.resetMap();
     ExitUtil.resetFirstExitException();
     System.setProperties((Properties) PROPERTIES.clone());
