@@ -85,7 +85,7 @@ pub async fn measure(args: &Args, figures: &mut Figures) -> anyhow::Result<()> {
             }
         }
         let after = block_memory(&subject).await?;
-        figures.add(GROWTH, system, (after - before) / files as f64);
+        figures.add(GROWTH, system, (after - before).max(0.0) / files as f64);
         let resident = procfs::resident(subject.pids[0])? as f64;
         figures.add(MEMORY, system, if subject.cluster.is_some() { resident } else { after } / MIB);
     }

@@ -239,13 +239,11 @@ pub async fn warn_of_dropped_lines(server: &Server) -> anyhow::Result<()> {
 
 /// The used heap of a JVM after a garbage collection, in MiB.
 pub async fn live_heap(pid: u32) -> anyhow::Result<f64> {
-    jcmd(pid, "GC.run").await?;
-    let text = jcmd(pid, "GC.heap_info").await?;
-    // The parallel collector has a line for each generation.
-    let used = text.split("K, used ").skip(1).filter_map(|rest| rest.split('K').next());
-    let kib = used.map(str::parse::<f64>).sum::<Result<f64, _>>().context("GC.heap_info")?;
-    ensure!(kib > 0.0, "GC.heap_info shows no heap: {text}");
-    Ok(kib / 1024.0)
+    // This collects and counts in one pause. A second command would count new garbage too.
+    let text = jcmd(pid, "GC.class_histogram").await?;
+    let total = text.lines().find(|line| line.starts_with("Total"));
+    let bytes = total.and_then(|line| line.split_whitespace().nth(2)?.parse::<f64>().ok());
+    Ok(bytes.context("GC.class_histogram shows no total")? / f64::from(1 << 20))
 }
 
 async fn jcmd(pid: u32, command: &str) -> anyhow::Result<String> {
