@@ -109,7 +109,8 @@ fn groups_of_a_newer_namespace_or_of_hdfs_are_kept() {
     cluster.write_group(FULL, &[0, 1, 2, 3, 4]);
     cluster.roll_back();
     cluster.run(30);
-    assert_eq!(cluster.known().block_risks().unwrap().groups.from_future, 1);
+    // The namespace has given out the stamp of neither group.
+    assert_eq!(cluster.known().block_risks().unwrap().groups.from_future, 2);
     cluster.force_exit();
     cluster.run(30);
     let status = cluster.status();
