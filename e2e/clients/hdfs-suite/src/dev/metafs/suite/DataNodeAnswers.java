@@ -17,6 +17,7 @@ import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hdfs.protocol.DatanodeID;
 import org.apache.hadoop.hdfs.protocol.DatanodeInfo;
 import org.apache.hadoop.hdfs.protocol.HdfsConstants.DatanodeReportType;
+import org.apache.hadoop.hdfs.server.blockmanagement.BlockInfo;
 import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeAdminManager;
 import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeDescriptor;
 import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeManager;
@@ -69,6 +70,9 @@ final class DataNodeAnswers {
           .toArray(DatanodeStorageInfo[]::new);
     });
     answer("BlockManager.getStorages", (it, args) -> {
+      if (args[0] instanceof BlockInfo group) {
+        return StripeAnswers.storages(group);
+      }
       var balancer = it.server().rpc.proxy(NamenodeProtocol.class, it.server().superuser());
       List<DatanodeStorageInfo> holders = new ArrayList<>();
       for (DatanodeInfo node : report(it, DatanodeReportType.ALL)) {
@@ -114,9 +118,12 @@ final class DataNodeAnswers {
 
   /** No call declares a stopped DataNode dead, so the timeout becomes as short as it can be. */
   private static void awaitDeath(Target it, Object name) throws Exception {
+    Hooks.holdRepairs();
     it.server().service.setDeadAfter(0);
-    it.server().await("the death of " + name,
-        () -> find(it, DatanodeReportType.LIVE, name).isEmpty());
+    it.server().await("the death of " + name, () -> {
+      Hooks.holdRepairs();
+      return find(it, DatanodeReportType.LIVE, name).isEmpty();
+    });
   }
 
   private static List<DatanodeInfo> report(Target it, DatanodeReportType type) throws IOException {

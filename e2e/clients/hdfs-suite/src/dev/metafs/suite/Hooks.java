@@ -32,6 +32,7 @@ public final class Hooks {
   static volatile String method = "";
 
   private static final int SETTLING_MS = 11_000;
+  private static final int HOLD_MS = 3000;
   /** A server derives the time of a contact from its age, so two answers can differ a little. */
   private static final int JITTER_MS = 100;
   private static final List<MiniDFSCluster> CLUSTERS = new CopyOnWriteArrayList<>();
@@ -40,6 +41,7 @@ public final class Hooks {
   private static final Properties PROPERTIES = (Properties) System.getProperties().clone();
   /** What classes.txt says about the class that runs. */
   private static volatile List<String> marks = List.of();
+  private static volatile long repairsFrom;
 
   private Hooks() {}
 
@@ -128,6 +130,17 @@ public final class Hooks {
         cluster.triggerHeartbeats();
         cluster.triggerHeartbeats();
       }
+    }
+  }
+
+  /** Tests count the blocks that several deaths have left, and each death takes seconds here. */
+  static void holdRepairs() {
+    repairsFrom = System.currentTimeMillis() + HOLD_MS;
+  }
+
+  public static void beforeRepair() throws InterruptedException {
+    while (System.currentTimeMillis() < repairsFrom) {
+      Thread.sleep(100);
     }
   }
 

@@ -131,6 +131,8 @@ public final class Patch {
     hook("hdfs.tools.DFSAdmin", "refreshSuperUserGroupsConfiguration", "refreshedProxyUsers()");
     hook("hdfs.MiniDFSCluster", "initMiniDFSCluster", "started($0)");
     hook("hdfs.DFSOutputStream", "close", "closedFile()");
+    edit("hdfs.server.datanode.erasurecode.StripedBlockReconstructor").getDeclaredMethod("run")
+        .insertBefore(OWN + "Hooks.beforeRepair();");
     edit("hdfs.server.balancer.BalancerParameters").getDeclaredMethod("getMaxIdleIteration")
         .insertBefore("if (" + OWN + "Hooks.isMarked(\"patient\")) return 20;");
     // Tests create a key once for each NameNode, but the servers share one KMS.

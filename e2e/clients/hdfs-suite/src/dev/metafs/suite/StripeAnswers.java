@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.apache.commons.lang3.StringUtils;
@@ -15,14 +16,18 @@ import org.apache.hadoop.hdfs.protocol.Block;
 import org.apache.hadoop.hdfs.protocol.DatanodeID;
 import org.apache.hadoop.hdfs.protocol.ErasureCodingPolicy;
 import org.apache.hadoop.hdfs.protocol.ErasureCodingPolicyInfo;
+import org.apache.hadoop.hdfs.protocol.HdfsConstants.DatanodeReportType;
 import org.apache.hadoop.hdfs.protocol.LocatedBlock;
+import org.apache.hadoop.hdfs.protocol.LocatedStripedBlock;
 import org.apache.hadoop.hdfs.security.token.block.ExportedBlockKeys;
 import org.apache.hadoop.hdfs.server.blockmanagement.BlockInfo;
 import org.apache.hadoop.hdfs.server.blockmanagement.BlockInfoStriped;
+import org.apache.hadoop.hdfs.server.blockmanagement.DatanodeStorageInfo;
 import org.apache.hadoop.hdfs.server.blockmanagement.NumberReplicas;
 import org.apache.hadoop.hdfs.server.namenode.ErasureCodingPolicyManager;
 import org.apache.hadoop.hdfs.server.protocol.DatanodeProtocol;
 import org.apache.hadoop.hdfs.server.protocol.DatanodeRegistration;
+import org.apache.hadoop.hdfs.server.protocol.DatanodeStorage;
 import org.apache.hadoop.hdfs.server.protocol.StorageReceivedDeletedBlocks;
 import org.apache.hadoop.util.VersionInfo;
 
@@ -31,7 +36,8 @@ final class StripeAnswers {
   /** The getters of NumberReplicas, and fsck's word for each. */
   private static final Map<String, String> COUNTS = Map.of(
       "liveReplicas", "live", "excessReplicas", "excess", "corruptReplicas", "corrupted",
-      "decommissioned", "decommissioned", "decommissioning", "decommissioning");
+      "decommissioned", "decommissioned", "decommissioning", "decommissioning",
+      "maintenanceNotForReadReplicas", "in maintenance");
 
   private StripeAnswers() {}
 
@@ -91,10 +97,30 @@ final class StripeAnswers {
     return policy;
   }
 
+  private static List<LocatedBlock> located(Target file) throws IOException {
+    return file.client().getBlockLocations(file.id(), 0, Long.MAX_VALUE).getLocatedBlocks();
+  }
+
+  /** Returns the storages of a group in the order of their indices. */
+  static DatanodeStorageInfo[] storages(BlockInfo group) throws Exception {
+    Target file = Target.of(group);
+    var found = (LocatedStripedBlock) located(file).stream()
+        .filter(each -> each.getBlock().getBlockId() == group.getBlockId())
+        .findAny()
+        .orElseThrow();
+    Map<Byte, DatanodeStorageInfo> byIndex = new TreeMap<>();
+    for (int i = 0; i < found.getLocations().length; i++) {
+      Target node = file.at(found.getLocations()[i].getDatanodeUuid());
+      if (byIndex.put(found.getBlockIndices()[i], node.as(DatanodeStorageInfo.class)) != null) {
+        refuse("the order of two storages with the same index");
+      }
+    }
+    return byIndex.values().toArray(DatanodeStorageInfo[]::new);
+  }
+
   private static List<BlockInfo> groups(Target file) throws Exception {
     List<BlockInfo> groups = new ArrayList<>();
-    var located = file.client().getBlockLocations(file.id(), 0, Long.MAX_VALUE);
-    for (LocatedBlock each : located.getLocatedBlocks()) {
+    for (LocatedBlock each : located(file)) {
       groups.add(group(file, each));
     }
     return groups;
@@ -122,9 +148,20 @@ final class StripeAnswers {
       var pool = protocol.versionRequest();
       var sender = new DatanodeRegistration(
           (DatanodeID) args[0], pool, new ExportedBlockKeys(), VersionInfo.getVersion());
+      var report = new StorageReceivedDeletedBlocks(
+          realStorage(it, sender), ((StorageReceivedDeletedBlocks) args[1]).getBlocks());
       protocol.blockReceivedAndDeleted(sender, pool.getBlockPoolID(),
-          new StorageReceivedDeletedBlocks[] {(StorageReceivedDeletedBlocks) args[1]});
+          new StorageReceivedDeletedBlocks[] {report});
     });
+  }
+
+  /** Tests make up a storage, which a server would drop at the DataNode's next heartbeat. */
+  private static DatanodeStorage realStorage(Target it, DatanodeID node) throws IOException {
+    return Stream.of(it.client().getDatanodeStorageReport(DatanodeReportType.LIVE))
+        .filter(each -> each.getDatanodeInfo().getDatanodeUuid().equals(node.getDatanodeUuid()))
+        .map(each -> each.getStorageReports()[0].getStorage())
+        .findAny()
+        .orElseThrow();
   }
 
   private static String fsckValue(Target it, long id, String label) throws IOException {
