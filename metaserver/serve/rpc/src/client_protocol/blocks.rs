@@ -207,16 +207,19 @@ fn choose_pipeline(
         return Ok(chosen.iter().map(Location::target).collect());
     }
     if let Some(striping) = striping {
-        metafs_frontend::check_reported(call.backend())?;
         let policy = call.backend().applied(|view| Ok(view.ec_policy(striping.policy)?))?;
         let reason = datanodes.explain_lacking_type(placement, now);
-        return Err(RpcError::io(format!(
+        let message = format!(
             "File {path} could only be written to {} of the {} required nodes for {}: {}",
             chosen.len(),
             striping.data,
             policy.map(|policy| policy.to_string()).unwrap_or_default(),
             reason.unwrap_or_else(|| shortage(datanodes.counts(now), placement)),
-        )));
+        );
+        return Err(match metafs_frontend::check_reported(call.backend()) {
+            Ok(()) => RpcError::io(message),
+            Err(early) => FsError::new(early.kind, format!("{message} ({})", early.message)).into(),
+        });
     }
     let counts @ DatanodeCounts { registered, with_storages, .. } = datanodes.counts(now);
     let pool = call.backend().peek(|view| Ok(view.block_pool()?)).flatten();
