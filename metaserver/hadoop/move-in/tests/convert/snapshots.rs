@@ -16,7 +16,7 @@ use crate::cluster::{Cluster, snapshot_path};
 use crate::samples::{PLAIN, Sample};
 
 /// Random changes happen below these directories.
-const TOPS: [&str; 5] = ["/s/", "/t/", "/outside/", "/random/", "/whole/"];
+const TOPS: [&str; 6] = ["/s/", "/t/", "/outside/", "/random/", "/whole/", "/xor/"];
 
 fn with_snapshots() -> impl Iterator<Item = Cluster> {
     let exports = Sample::all().into_iter().map(|sample| sample.export().unwrap());
@@ -67,10 +67,10 @@ fn snapshots_outlast_changes_and_each_other_and_then_leave_nothing() {
         let (mut rng, mut expected) = (StdRng::seed_from_u64(seed), contents(&cluster));
         let mut snapshots = cluster.snapshots();
         snapshots.shuffle(&mut rng);
-        let mut applied = 0;
+        let (mut applied, steps) = (0, if snapshots.len() == 1 { 32 } else { 8 });
         for (round, snapshot) in (0..).zip(snapshots) {
-            for step in 0..8 {
-                let mutation = change(&cluster, &mut rng, 8 * round + step);
+            for step in 0..steps {
+                let mutation = change(&cluster, &mut rng, steps * round + step);
                 applied += u32::from(cluster.mutate(mutation).is_ok());
             }
             let top = snapshot_path(&snapshot);
