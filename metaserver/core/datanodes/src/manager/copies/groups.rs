@@ -51,10 +51,17 @@ impl Copies {
             Work::Wait => return Attempt::NotNow,
         };
         let is_busy = sources.iter().take(read).any(|own| self.busy.contains(state.uuid(own)));
-        let targets = match is_busy {
+        let task = (work, indices);
+        let mut targets = match is_busy {
             true => Err(Attempt::Accepted),
-            false => self.group_targets(state, round, (row, group), holders, work, indices),
+            false => self.group_targets(state, round, (row, group), holders, task, &[]),
         };
+        if matches!((&targets, work), (Err(Attempt::NoTarget { .. }), Work::Rebuild(_))) {
+            let hosts = group.hosts(holders, indices);
+            if !hosts.is_empty() {
+                targets = self.group_targets(state, round, (row, group), holders, task, &hosts);
+            }
+        }
         match (targets, work, sources.first()) {
             (Err(Attempt::Accepted), ..) => self.queues[priority as usize].blocks.insert(id),
             (Err(attempt), ..) => return attempt,
@@ -73,20 +80,25 @@ impl Copies {
 
     /// Chooses at least one DataNode without a block of the group, and at most one for each of
     /// `indices`. [`Attempt::Accepted`] as the error means that the right ones are busy.
+    ///
+    /// The DataNodes of `hosts` count as if they had no such block.
     fn group_targets(
         &mut self,
         state: &State,
         round: &Round,
         (row, group): (&FileBlock, Group),
         holders: &[Holder],
-        work: Work,
-        indices: Indices,
+        (work, indices): (Work, Indices),
+        hosts: &[&Holder],
     ) -> Result<Vec<Location>, Attempt> {
         let limit = group.rack_limit(round.spread);
         let most = if matches!(work, Work::Move(_)) { limit } else { usize::MAX };
         let mut staying = group.staying(holders);
         staying.retain(|own| !indices.contains(own.index()));
         let mut request = placement_request(state, round, row, holders, 1);
+        for uuids in [&mut request.existing, &mut request.excluded] {
+            uuids.retain(|uuid| hosts.iter().all(|own| state.uuid(own) != uuid.as_str()));
+        }
         let (mut targets, mut failure) = (Vec::<Location>::new(), Attempt::Accepted);
         'limits: for per_rack in [limit].into_iter().chain((most > limit).then_some(most)) {
             while targets.len() < indices.count() {
@@ -155,7 +167,7 @@ impl Copies {
         if let Some(first) = datanodes.first().and_then(|uuid| state.datanodes.get_mut(uuid)) {
             first.orders.repairs.insert(group.id.get(), command);
         }
-        let (block, job) = (group.block, Job::Repair);
+        let (block, job) = (group.block, Job::Repair(lost));
         let bytes = block.length.min(MAX_TIMED_BYTES).max(longest.length);
         self.begin(Pending { block, bytes, datanodes, loads, since: now, is_sent: false, job });
     }

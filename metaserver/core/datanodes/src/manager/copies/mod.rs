@@ -17,7 +17,7 @@ use crate::block_set::{BlockQueue, BlockSet};
 use crate::datanode::Datanode;
 use crate::reservations::Purpose;
 use crate::row::replica_ids;
-use crate::rules::groups::Group;
+use crate::rules::groups::{Group, Indices};
 use crate::rules::{self, Condition, Holder, Priority, is_in_maintenance};
 use crate::state::State;
 use crate::storage_types::{Fallback, Types};
@@ -50,7 +50,8 @@ pub(super) enum Attempt {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Job {
     Copy,
-    Repair,
+    /// Each target gets one of these indices.
+    Repair(Indices),
     /// A client has written the replicas, and only their reports are due.
     Reports,
 }
@@ -324,6 +325,7 @@ impl Copies {
         let Some(Pending { block, datanodes, job, .. }) = self.pending.get(&id) else { return };
         let is_good = |own: &Holder| {
             stored.is_some_and(|s| own.condition(&rules::part(&s.block, own)) == Condition::Good)
+                && !matches!(*job, Job::Repair(lost) if !lost.contains(own.index()))
         };
         let has = |uuid: &String| holders.iter().any(|h| is_good(h) && state.uuid(h) == uuid);
         let is_wanted =

@@ -60,9 +60,18 @@ impl Group {
                     self.unreplaced(same, holders, gives_up)
                 } else if has_spare || needs_room {
                     let (staying, limit) = (self.staying(holders), self.rack_limit(spread));
-                    surplus_by(&part, 1, same, gives_up, |doubles| {
+                    let mut found = surplus_by(&part, 1, same, gives_up, |doubles| {
                         least_useful(doubles, &staying, limit, policy)
-                    })
+                    });
+                    if !has_spare {
+                        found.delete.retain(|own| !own.is_good(&part));
+                        found.is_postponed = true;
+                    } else if found.delete.iter().any(|own| own.is_good(&part)) {
+                        // The spare must still exist when the order is sent.
+                        let all = self.select(holders, Holder::is_safe);
+                        found.keep.extend(all.filter(|own| own.index() != same[0].index()));
+                    }
+                    found
                 } else {
                     Surplus { is_postponed: true, ..Surplus::default() }
                 };

@@ -23,6 +23,19 @@ impl Group {
         self.select(holders, Holder::is_source).collect()
     }
 
+    /// The doubles whose DataNodes can take a `lost` index too, if no DataNode is free. No double
+    /// may go before the group has a spare again.
+    pub fn hosts<'a>(&self, holders: &'a [Holder], lost: Indices) -> Vec<&'a Holder> {
+        let counting = Vec::from_iter(self.select(holders, Holder::counts));
+        let is_host = |own: &&Holder| {
+            counting.iter().any(|it| it.index() == own.index() && it.datanode != own.datanode)
+                && !holders
+                    .iter()
+                    .any(|it| it.datanode == own.datanode && lost.contains(it.index()))
+        };
+        counting.iter().copied().filter(is_host).collect()
+    }
+
     /// Returns the next step for a group whose length is final. `None`: it lacks nothing.
     pub fn shortage(&self, holders: &[Holder], spread: Spread) -> Option<(Work, Priority)> {
         let present = self.indices(holders, Holder::counts);

@@ -34,18 +34,30 @@ fn doubles_go_one_index_at_a_time() {
 }
 
 #[test]
-fn a_group_without_a_spare_gives_up_doubles_only_for_room() {
-    for (datanodes, ordered) in [(7, [0, 0]), (5, [0, 2])] {
+fn a_group_without_a_spare_keeps_its_doubles_until_it_is_repaired() {
+    for datanodes in [7, 5] {
         let mut cluster = Cluster::new(datanodes);
         let id = cluster.begin_group(&[0, 1, 2]);
+        let room = cluster.datanodes[0].remaining;
+        cluster.datanodes.iter_mut().for_each(|own| own.remaining = 0);
         cluster.finish_group(id, FULL, &[(0, 0), (0, 3), (0, 4), (1, 1), (2, 2)]);
-        for expected in ordered {
-            cluster.run(1);
-            assert_eq!(cluster.status().pending_deletions, expected);
-        }
-        cluster.run(20);
+        cluster.run(10);
+        // A former leader may have ordered the deletion of any of them.
+        assert_eq!((cluster.status().pending_deletions, cluster.commands), (0, 0));
+        cluster.datanodes.iter_mut().for_each(|own| own.remaining = room);
+        cluster.run(40);
         assert_eq!(cluster.places(id).map(|own| own.len()), [1; 5]);
+        assert!(cluster.datanodes.iter().all(|own| own.disk.len() <= 1));
     }
+}
+
+#[test]
+fn a_double_stays_if_the_spares_have_just_died() {
+    let (mut cluster, id) = with_group(6);
+    [3, 4].into_iter().for_each(|at| cluster.datanodes[at].kill());
+    cluster.double(id, 0, 5);
+    cluster.run(20);
+    assert_eq!(cluster.holders(id), [0, 5]);
 }
 
 #[test]
