@@ -73,6 +73,8 @@ pub(crate) struct Datanode {
     pub moved: BlockSet,
     /// The highest block id and generation stamp that it has reported since it registered.
     pub highest: Counters,
+    /// Likewise, see [`crate::rules::hdfs_group_stamp`].
+    pub hdfs_group_stamp: u64,
     /// A hash of the UUID.
     pub seed: u64,
     /// The term, the version and the time of the last command with block keys.
@@ -88,6 +90,7 @@ impl Datanode {
             seed: xxh3_64(registration.uuid.as_bytes()),
             moved: BlockSet::default(),
             highest: Counters::default(),
+            hdfs_group_stamp: 0,
             registration,
             index,
             storages: Storages::default(),
@@ -130,7 +133,7 @@ impl Datanode {
         (self.is_reported, self.is_replaced, self.must_register) = (false, false, false);
         self.has_failed = false;
         self.keys_sent = None;
-        self.highest = Counters::default();
+        (self.highest, self.hdfs_group_stamp) = (Counters::default(), 0);
         self.orders.distrust();
     }
 

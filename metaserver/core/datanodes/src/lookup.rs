@@ -78,6 +78,13 @@ impl State {
         self.tally(now).highest
     }
 
+    /// Like [`Self::highest`], but with the stamps in the groups of HDFS.
+    pub fn highest_with_hdfs_groups(&self, now: Instant) -> Counters {
+        let highest = self.highest(now);
+        let stamps = self.live_datanodes(now).map(|own| own.hdfs_group_stamp);
+        Counters { stamp: stamps.fold(highest.stamp, u64::max), ..highest }
+    }
+
     pub fn awaits_reports(&self, now: Instant) -> bool {
         now < self.started + REGISTRATION_TIME
             || (now < self.last_awaited + REPORT_TIME && self.counts(now).awaited > 0)

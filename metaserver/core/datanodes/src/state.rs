@@ -422,8 +422,9 @@ impl State {
         let siblings = self.siblings(storage);
         let datanode = self.datanodes.get_mut(uuid).ok_or(NotRegistered)?;
         let present = events.iter().filter(|(_, event)| *event != ReplicaEvent::Deleted);
-        datanode.highest =
-            datanode.highest.max(rules::highest(present.map(|(replica, _)| replica)));
+        let present = present.map(|(replica, _)| replica);
+        datanode.highest = datanode.highest.max(rules::highest(present.clone()));
+        datanode.hdfs_group_stamp = datanode.hdfs_group_stamp.max(rules::hdfs_group_stamp(present));
         let mut changed = self.reports.get_mut(&storage).map(|(_, changed)| changed);
         for (replica, event) in events {
             let id = replica.block;
@@ -517,6 +518,8 @@ impl State {
         let uuid = self.numbers.storage(report.storage).map(|id| &id.datanode);
         if let Some(datanode) = uuid.and_then(|uuid| self.datanodes.get_mut(uuid)) {
             datanode.highest = datanode.highest.max(rules::highest(replicas));
+            datanode.hdfs_group_stamp =
+                datanode.hdfs_group_stamp.max(rules::hdfs_group_stamp(replicas));
             for replica in replicas {
                 match replica.state {
                     ReplicaState::Finalized => {

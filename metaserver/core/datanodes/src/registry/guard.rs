@@ -38,7 +38,12 @@ impl Datanodes {
 
     /// The highest block id and generation stamp that live DataNodes have reported.
     pub fn highest(&self, now: Instant) -> Counters {
-        self.state.read().highest(now)
+        let state = self.state.read();
+        // Only the manager can tell that a group of HDFS is too new. A forced exit must pass it.
+        match state.leadership.as_ref().is_some_and(|own| own.is_behind) {
+            true => state.highest_with_hdfs_groups(now),
+            false => state.highest(now),
+        }
     }
 
     /// Decides whether the leader of `term` may use the counters of `view`.

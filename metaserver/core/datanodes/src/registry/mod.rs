@@ -246,7 +246,11 @@ impl Datanodes {
         let highest = rules::highest(batch);
         let by_id = batch.iter().rfind(|replica| block_number(replica.block) == highest.block);
         let by_stamp = batch.iter().rfind(|replica| replica.generation_stamp == highest.stamp);
-        let newest = Vec::from_iter(by_id.into_iter().chain(by_stamp).copied());
+        let of_hdfs = match rules::hdfs_group_stamp(batch) {
+            0 => None,
+            stamp => batch.iter().rfind(|replica| replica.generation_stamp == stamp),
+        };
+        let newest = Vec::from_iter(by_id.into_iter().chain(by_stamp).chain(of_hdfs).copied());
         self.state.write_slice(|state| state.add_reported(report, &newest))?;
         let mut others = Vec::new();
         let mut slices = batch.chunks(SLICE).peekable();
@@ -268,7 +272,8 @@ impl Datanodes {
         if !datanode.is_known && datanode.last_seen < state.last_awaited + REPORT_TIME {
             state.last_awaited = state.last_awaited.max(datanode.last_seen);
         }
-        datanode.came_with_replicas |= !datanode.is_known && datanode.highest.block > 0;
+        datanode.came_with_replicas |=
+            !datanode.is_known && (datanode.highest.block > 0 || datanode.hdfs_group_stamp > 0);
         (datanode.is_reported, datanode.is_known) = (true, true);
         datanode.last_report = Some(datanode.last_seen);
         let orders = &mut datanode.orders;

@@ -60,7 +60,7 @@ impl Datanodes {
             is_read_only: !view.allows(Action::CleanUp)?,
             lacks_tokens: false,
             counters: view.block_pool()?.as_ref().map(Counters::of).unwrap_or_default(),
-            reported: self.state.read().highest(now),
+            reported: self.state.read().highest_with_hdfs_groups(now),
             missing_blocks,
         })
     }

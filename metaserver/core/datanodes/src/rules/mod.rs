@@ -157,11 +157,13 @@ pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holde
     let number = block_number(id);
     match live.map(|holder| holder.replica.generation_stamp).max() {
         stamp if is_foreign(id, stamp.unwrap_or(0)) => Origin::Foreign,
+        // A takeover that knew no groups has not moved the counters past their stamps.
+        _ if is_hdfs_group(id) && pool.last_hdfs_group == 0 => Origin::Foreign,
         Some(stamp) if is_future(pool, jumps, id, stamp) && !is_random(id, stamp) => {
             Origin::Future(id, stamp)
         }
         _ if is_future(pool, jumps, id, 0) => Origin::Foreign,
-        _ if number <= LAST_RESERVED_BLOCK && number > pool.last_hdfs_group => Origin::Foreign,
+        _ if is_hdfs_group(id) && number > pool.last_hdfs_group => Origin::Foreign,
         _ if pool.holds(id) => Origin::Held,
         _ if pool.gaps.iter().any(|gap| gap.contains(&number)) => Origin::Gap,
         _ if jump_over(jumps, number, |counters| counters.block).is_some() => Origin::Gap,
@@ -172,6 +174,11 @@ pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holde
 fn is_foreign(id: u64, stamp: u64) -> bool {
     let number = block_number(id);
     id <= LAST_RESERVED_BLOCK || number == 0 || number.max(stamp) >= IMPOSSIBLE
+}
+
+/// Whether an id belongs to a group with a number that only HDFS gives out.
+fn is_hdfs_group(id: u64) -> bool {
+    id.cast_signed() < 0 && block_number(id) <= LAST_RESERVED_BLOCK
 }
 
 /// Whether a negative id is a random one of Hadoop before 2.1. Each group uses up a stamp, so its
@@ -197,9 +204,17 @@ pub(crate) fn is_jumped_over(jumps: &[Jump], id: u64, stamp: u64) -> bool {
 /// Returns the highest id and generation stamp of the replicas that metafs can have written.
 pub(crate) fn highest<'a>(replicas: impl IntoIterator<Item = &'a Replica>) -> Counters {
     let all = replicas.into_iter().map(|replica| (replica.block, replica.generation_stamp));
-    all.filter(|&(id, stamp)| !is_foreign(id, stamp) && !is_random(id, stamp))
+    all.filter(|&(id, stamp)| !is_foreign(id, stamp) && !is_hdfs_group(id) && !is_random(id, stamp))
         .map(|(id, stamp)| Counters { block: block_number(id), stamp })
         .fold(Counters::default(), Counters::max)
+}
+
+/// Returns the highest generation stamp in the groups of HDFS, which [`highest`] leaves out.
+pub(crate) fn hdfs_group_stamp<'a>(replicas: impl IntoIterator<Item = &'a Replica>) -> u64 {
+    let all = replicas.into_iter().map(|replica| (replica.block, replica.generation_stamp));
+    all.filter(|&(id, stamp)| is_hdfs_group(id) && !is_foreign(id, stamp))
+        .map(|(_, stamp)| stamp)
+        .fold(0, u64::max)
 }
 
 fn spans_racks<'a>(mut holders: impl Iterator<Item = &'a Holder>) -> bool {

@@ -176,6 +176,7 @@ fn negative_ids_count_only_if_a_counter_can_have_given_them_out() {
         let (mut all, pool) = (holders("a"), BlockPool { held_through, ..pool.clone() });
         (all[0].replica.block, all[0].replica.generation_stamp) = (group(number) + 3, stamp);
         assert_eq!(origin(&pool, &[], group(number), &all), expected);
-        assert_eq!(highest([&all[0].replica]).stamp, highest_stamp);
+        let stamps = (highest([&all[0].replica]).stamp, hdfs_group_stamp([&all[0].replica]));
+        assert_eq!(stamps, if number <= 8 { (0, highest_stamp) } else { (highest_stamp, 0) });
     }
 }

@@ -24,6 +24,7 @@ impl State {
         if (needs_ids && !datanode.is_known)
             || self.leftovers.inventories.contains_key(&storage)
             || datanode.highest.max(rules::highest(replicas)) != datanode.highest
+            || rules::hdfs_group_stamp(replicas) > datanode.hdfs_group_stamp
         {
             return Ok(replicas.to_vec());
         }

@@ -121,12 +121,26 @@ fn groups_of_a_newer_namespace_or_of_hdfs_are_kept() {
     cluster.write_group(FULL, &[0, 1, 2, 3, 4]);
     cluster.roll_back();
     cluster.run(30);
-    // The namespace has given out the stamp of neither group.
-    assert_eq!(cluster.known().block_risks().unwrap().groups.from_future, 2);
+    assert_eq!(cluster.known().block_risks().unwrap().groups.from_future, 1);
     cluster.force_exit();
     cluster.run(30);
     let status = cluster.status();
     assert_eq!((status.from_future, status.orphaned, cluster.commands), (0, 1, 0));
+}
+
+#[test]
+fn a_stray_group_of_hdfs_is_ignored_except_by_a_takeover() {
+    let (mut cluster, _) = with_group(5);
+    let (block, state) = (GroupId::numbered(1).internal(2).get(), ReplicaState::Finalized);
+    let ahead = 1 << 55;
+    for generation_stamp in [1, 1001, ahead] {
+        cluster.datanodes[0].store(Replica { block, generation_stamp, length: 1, state });
+        cluster.run(5);
+        assert_eq!((cluster.known().is_namespace_behind(), cluster.commands), (false, 0));
+    }
+    assert!(cluster.known().highest(cluster.now).stamp < ahead);
+    let facts = cluster.known().takeover_facts(&cluster.view(), cluster.now).unwrap();
+    assert_eq!(facts.reported.stamp, ahead);
 }
 
 #[test]
