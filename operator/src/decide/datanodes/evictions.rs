@@ -84,7 +84,10 @@ impl Evictions {
     /// hold no pod.
     pub fn may_relax(&self, view: &DataNodesView) -> bool {
         let is_sound = |node: &DataNodeView| is_up(view, node) && node.deleted_claims.is_empty();
-        let waits = self.hold.as_ref().is_some_and(|hold| hold.cause != Cause::NeededReplicas);
+        let known = view.leader().and_then(|leader| leader.redundancy.as_ref());
+        let lacks_parity = known.is_some_and(|own| !own.groups_without_spare.is_empty());
+        let waits = lacks_parity
+            || self.hold.as_ref().is_some_and(|hold| hold.cause != Cause::NeededReplicas);
         view.nodes_in_set().next().is_none() || (!waits && view.nodes_in_set().all(is_sound))
     }
 

@@ -19,6 +19,7 @@ fn a_group_without_a_spare_holds_restarts_and_evictions_that_keep_the_disks() {
         assert_eq!(check_restart(&view, &view.nodes[0]), Ok(()));
         let evictions = Evictions::new(&view);
         assert!(evictions.candidates.is_empty());
+        assert!(!evictions.may_relax(&view));
         for hold in [check_restart(&view, &view.nodes[1]).unwrap_err(), evictions.hold.unwrap()] {
             assert!(hold.message.contains(expected), "{hold:?}");
         }
