@@ -50,6 +50,11 @@ impl MemoryReservation {
         self.connections().capacity.memory
     }
 
+    /// Whether no shared memory is left. A request that waits for more has taken all the rest.
+    pub fn is_exhausted(&self) -> bool {
+        self.connections().memory.available_permits() == 0
+    }
+
     /// Returns the number of permits that `bytes` need.
     fn permits_for(&self, bytes: usize) -> u32 {
         if bytes <= UNRESERVED_MEMORY {

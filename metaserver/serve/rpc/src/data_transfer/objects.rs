@@ -1,12 +1,18 @@
 //! Answers reads and requests for checksums from the object of a block or a group, as a worker.
 
+use std::io;
+use std::pin::pin;
+use std::time::Duration;
+
 use futures::TryStreamExt as _;
+use metafs_frontend::block_store::Pieces;
 use metafs_frontend::catalog::{Entry, Question, Recency};
 use metafs_hadoop_client::transfer::packet;
 use metafs_namespace::block_backup::Eras;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::striping::InternalId;
 use metafs_ports::MemoryReservation;
+use tokio::time::timeout;
 
 use super::reads::{ReadError, Responder, audit_failure, whole_chunks};
 use crate::proto::hdfs::{
@@ -16,12 +22,17 @@ use crate::proto::hdfs::{
 
 /// Memory that a reader needs. The store has its own limit for reading further ahead.
 const MEMORY: usize = 1 << 20;
+/// A client that takes no packet of a data block for so long may be waiting for another block.
+const STALLED_AFTER: Duration = Duration::from_millis(250);
+
+/// The rest of a read, and the memory for it.
+type Reading = (Pieces, MemoryReservation);
 
 impl Responder<'_> {
     pub(super) async fn read_object(&mut self, request: OpReadBlockProto) -> Result<(), ReadError> {
         let end = request.offset.saturating_add(request.len);
         let internal = InternalId::of(request.header.base_header.block.block_id);
-        let (eras, block, _memory) = self.find_object(request.header.base_header, end).await?;
+        let (eras, block, memory) = self.find_object(request.header.base_header, end).await?;
         let within = match block.striping.and(internal) {
             Some(id) => block.object_range(id.index()).ok_or(ReadError::NoObject)?,
             None => 0..block.block.length,
@@ -30,8 +41,8 @@ impl Responder<'_> {
         let range = range.ok_or(ReadError::OutOfRange)?;
         let (mut offset, mut number) = (range.start as u64, 0);
         let store = self.service.store.ok_or(ReadError::NoObject)?;
-        let mut pieces =
-            store.read(eras, &block, within.start + offset..within.start + range.end as u64);
+        let (origin, last) = (within.start, within.start + range.end as u64);
+        let mut pieces = store.read(eras.clone(), &block, origin + offset..last);
         // Only now can the client still be told the cause of a failure.
         let mut next = pieces.try_next().await.map_err(ReadError::Store)?;
         if request.len > 0 && next.iter().all(|first| offset + first.len() as u64 <= request.offset)
@@ -39,13 +50,55 @@ impl Responder<'_> {
             return Err(ReadError::NoObject);
         }
         self.accept_read(offset).await?;
-        while let Some(piece) = next {
-            self.send_packet(&packet::encode(number, offset, &piece, false)).await?;
+        let mut reading = Some((pieces, memory));
+        while let Some(piece) = next.take() {
+            let packet = packet::encode(number, offset, &piece, false);
             (offset, number) = (offset + piece.len() as u64, number + 1);
+            drop(piece);
+            match block.striping {
+                Some(_) => self.send_or_give_way(&packet, &mut reading).await?,
+                None => self.send_packet(&packet).await?,
+            }
             // The store may lack the rest of the last chunk.
-            next = if offset < end { pieces.try_next().await? } else { None };
+            if offset >= end {
+                break;
+            }
+            if reading.is_none() {
+                let memory = self.reserve().await.map_err(io::Error::other)?;
+                reading = Some((store.read(eras.clone(), &block, origin + offset..last), memory));
+            }
+            if let Some((pieces, _)) = &mut reading {
+                next = pieces.try_next().await?;
+            }
         }
+        drop(reading);
         Ok(self.send_packet(&packet::encode(number, offset, &[], false)).await?)
+    }
+
+    /// Sends a packet of a group. Drops `reading` if the client stalls while others need memory.
+    ///
+    /// A client reads all data blocks at once. Otherwise each client could keep some of them open,
+    /// and wait for the memory of the others.
+    async fn send_or_give_way(
+        &mut self,
+        packet: &[u8],
+        reading: &mut Option<Reading>,
+    ) -> io::Result<()> {
+        let mut send = pin!(self.send_packet(packet));
+        loop {
+            if let Ok(result) = timeout(STALLED_AFTER, send.as_mut()).await {
+                return result;
+            }
+            drop(reading.take_if(|(_, memory)| memory.is_exhausted()));
+        }
+    }
+
+    async fn reserve(&mut self) -> Result<MemoryReservation, ReadError> {
+        let mut memory = self.client.reservation();
+        match memory.resize_within(MEMORY, self.service.limits.handshake_timeout).await {
+            true => Ok(memory),
+            false => Err(ReadError::Unavailable),
+        }
     }
 
     pub(super) async fn sum_object(
@@ -96,11 +149,7 @@ impl Responder<'_> {
             let Some(block) = stored_part(&entry, &header.block, end) else { continue };
             // With this answer, a separate worker may have learned of a change of security.
             self.check_token(&header)?;
-            let mut memory = self.client.reservation();
-            return match memory.resize_within(MEMORY, self.service.limits.handshake_timeout).await {
-                true => Ok((entry.eras, block, memory)),
-                false => Err(ReadError::Unavailable),
-            };
+            return Ok((entry.eras, block, self.reserve().await?));
         }
         Err(ReadError::NoObject)
     }

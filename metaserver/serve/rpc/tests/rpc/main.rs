@@ -15,4 +15,5 @@ mod router;
 mod secure;
 mod snapshots;
 mod states;
+mod worker;
 mod zones;
