@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_namespace::blocks::Target;
+use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::settings::Service;
 use metafs_types::striping::{GroupId, MAX_WIDTH};
 use rand::seq::SliceRandom as _;
@@ -23,6 +23,11 @@ impl Datanodes {
             Some(Location { index: Some(index), ..state.locate_target(target, now)? })
         };
         (0..MAX_WIDTH).zip(targets).filter(|(_, own)| !own.is_hole()).filter_map(locate).collect()
+    }
+
+    /// Whether `row` is an open group that the live DataNodes cannot recover.
+    pub fn is_open_group_lost(&self, row: &FileBlock, now: Instant) -> bool {
+        self.state.read().is_open_group_lost(row, now)
     }
 
     /// Counts the groups of which a DataNode has reported a block.

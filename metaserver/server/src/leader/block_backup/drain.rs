@@ -179,7 +179,7 @@ async fn close_files(Member { server, node }: &Member) -> anyhow::Result<(BTreeS
     Ok((open, index))
 }
 
-/// Whether a file is deleted, and cannot be closed because no live DataNode has its last block.
+/// Whether a file is deleted, and cannot be closed because the live DataNodes lack its last block.
 fn is_written_off(
     view: &View<'_, impl Rows + ?Sized>,
     datanodes: &Datanodes,
@@ -190,6 +190,9 @@ fn is_written_off(
         return Ok(false);
     }
     let last = view.inode_blocks(file, 0, 0)?.and_then(|blocks| blocks.last);
+    if last.as_ref().is_some_and(|(_, last)| datanodes.is_open_group_lost(last, now)) {
+        return Ok(true);
+    }
     let mut places =
         last.iter().flat_map(|(_, last)| metafs_frontend::locate(datanodes, last, now));
     Ok(!places.any(|place| place.datanode.is_live))

@@ -132,6 +132,7 @@ fn stripes_on_dead_datanodes_are_missing_until_they_return_or_a_person_gives_the
         assert_eq!((cluster.closed_with(id), cluster.status().missing), (None, 1));
         assert_eq!(cluster.commands, 0);
         let (file, now) = (cluster.stored(id).unwrap().file, cluster.now);
+        assert!(cluster.known().is_open_group_lost(&cluster.stored(id).unwrap().block, now));
         let lost = cluster.known().lost_file(&cluster.view(), file, Premises::default(), now);
         let lost = lost.unwrap().unwrap();
         assert_eq!((lost.obstacle(), lost.cut_to()), (None, Some(0)));
