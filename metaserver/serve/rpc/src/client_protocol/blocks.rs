@@ -240,9 +240,9 @@ fn choose_pipeline(
 /// Says why no more DataNodes were chosen.
 fn shortage(counts: DatanodeCounts, placement: &placement::Request) -> String {
     format!(
-        "{} of {} are live, the client excludes {}, and the others have no room for a block of {} \
-         bytes or too many connections",
-        counts.live,
+        "{} of {} are live and in service, the client excludes {}, and any others have no room for \
+         a block of {} bytes or too many connections",
+        counts.in_service,
         counts.registered,
         placement.excluded.len(),
         placement.block_size
