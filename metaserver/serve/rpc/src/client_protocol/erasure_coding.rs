@@ -44,7 +44,8 @@ pub(super) async fn of_create(
     should_replicate: bool,
 ) -> Result<Option<u8>, RpcError> {
     if should_replicate && !name.is_empty() {
-        let message = "SHOULD_REPLICATE flag and ecPolicyName are exclusive parameters. Set one.";
+        let message = "SHOULD_REPLICATE flag and ecPolicyName are exclusive parameters. \
+                       Set both is not allowed!";
         return Err(illegal(message).into());
     }
     if should_replicate {
