@@ -74,6 +74,15 @@ final class Stripes {
     return stored;
   }
 
+  /**
+   * The length that DataNodes can recover if a writer dies while it closes. They count a stripe with
+   * any DATA full cells as complete (StripedBlockUtil.getSafeLength), and its rest then is zeros.
+   */
+  static int padded(int written) {
+    int rest = written % (DATA * CELL);
+    return rest / CELL + PARITY >= DATA ? written - rest + DATA * CELL : written;
+  }
+
   private static int length(LocatedBlock group, int index) {
     return (int) StripedBlockUtil.getInternalBlockLength(group.getBlockSize(), CELL, DATA, index);
   }

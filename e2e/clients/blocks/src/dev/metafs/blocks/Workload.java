@@ -179,9 +179,10 @@ final class Workload {
     if (flushed == 0 && !files.containsKey(path) && !client.fs.exists(file)) return;
     eventually(() -> assertTrue(path + " is open", client.fs.recoverLease(file)));
     int length = (int) client.fs.getFileStatus(file).getLen();
+    boolean isPadded = isStriped && length == flushed + Stripes.padded(written.length - flushed);
     assertTrue(
         "%s has %d bytes, not %d to %d".formatted(path, length, flushed, written.length),
-        flushed <= length && length <= written.length);
+        flushed <= length && (length <= written.length || isPadded));
     files.put(path, Arrays.copyOf(written, length));
   }
 }
