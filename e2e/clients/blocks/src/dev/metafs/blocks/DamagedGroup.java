@@ -49,7 +49,9 @@ final class DamagedGroup {
     eventually(
         1000,
         () -> {
-          if (isDamaged()) discover();
+          if (isDamaged()) {
+            discover();
+          }
           assertFalse(replica + " is still damaged", isDamaged());
         });
     return null;
@@ -68,7 +70,9 @@ final class DamagedGroup {
 
   /** A reader reports a data block. For parity, this stands in for the DataNode's slow scanner. */
   private void discover() throws IOException {
-    if (index() >= Stripes.DATA) client.fs.getClient().reportBadBlocks(new LocatedBlock[] {part});
+    if (index() >= Stripes.DATA) {
+      client.fs.getClient().reportBadBlocks(new LocatedBlock[] {part});
+    }
     // An assertion would be repeated.
     if (!Arrays.equals(content, client.read(PATH))) {
       throw new IllegalStateException(PATH + " was read with wrong bytes");

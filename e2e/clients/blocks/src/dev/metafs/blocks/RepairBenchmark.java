@@ -79,7 +79,9 @@ final class RepairBenchmark {
     }
     for (var system : systems) {
       system.client.assertContent(FILE, system.content);
-      for (Node node : system.nodes) node.stop();
+      for (Node node : system.nodes) {
+        node.stop();
+      }
     }
     return "both systems repaired %d groups in each run".formatted(first.groups);
   }
@@ -138,8 +140,12 @@ final class RepairBenchmark {
   private List<Set<String>> fullGroups() throws IOException {
     List<LocatedBlock> all = client.blocks(FILE);
     assertEquals(groups, all.size());
-    for (LocatedBlock group : all) assertEquals(Stripes.WIDTH, Client.addresses(group).size());
-    for (LocatedBlock group : all) assertEquals(Stripes.WIDTH, Stripes.parts(group).size());
+    for (LocatedBlock group : all) {
+      assertEquals(Stripes.WIDTH, Client.addresses(group).size());
+    }
+    for (LocatedBlock group : all) {
+      assertEquals(Stripes.WIDTH, Stripes.parts(group).size());
+    }
     return all.stream().map(Client::addresses).toList();
   }
 }

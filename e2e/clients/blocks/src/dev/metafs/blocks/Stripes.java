@@ -45,11 +45,15 @@ final class Stripes {
 
   /** Returns the internal blocks of a group that have bytes, or else the block itself. */
   static List<LocatedBlock> parts(LocatedBlock block) {
-    if (!(block instanceof LocatedStripedBlock group)) return List.of(block);
+    if (!(block instanceof LocatedStripedBlock group)) {
+      return List.of(block);
+    }
     LocatedBlock[] all = StripedBlockUtil.parseStripedBlockGroup(group, CELL, DATA, PARITY);
     List<LocatedBlock> parts = new ArrayList<>();
     for (int index = 0; index < WIDTH; index++) {
-      if (length(group, index) == 0) continue;
+      if (length(group, index) == 0) {
+        continue;
+      }
       assertNotNull("index " + index + " of " + group, all[index]);
       parts.add(all[index]);
     }
@@ -58,7 +62,9 @@ final class Stripes {
 
   /** Computes the bytes that the disks must have of a block or a group, by the names of files. */
   static Map<String, byte[]> stored(LocatedBlock block, byte[] content) throws IOException {
-    if (!block.isStriped()) return Map.of(block.getBlock().getBlockName(), content);
+    if (!block.isStriped()) {
+      return Map.of(block.getBlock().getBlockName(), content);
+    }
     byte[][] parts = new byte[WIDTH][length(block, 0)];
     for (int cell = 0; cell * CELL < content.length; cell++) {
       int length = Math.min(CELL, content.length - cell * CELL);
