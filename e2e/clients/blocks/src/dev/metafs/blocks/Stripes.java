@@ -81,8 +81,8 @@ final class Stripes {
   }
 
   /**
-   * The length that DataNodes can recover if a writer dies while it closes. They count a stripe with
-   * any DATA full cells as complete (StripedBlockUtil.getSafeLength), and its rest then is zeros.
+   * The length that DataNodes can recover if a writer dies while it closes. They count a stripe
+   * with any DATA full cells as complete (StripedBlockUtil.getSafeLength). Its rest is zeros.
    */
   static int padded(int written) {
     int rest = written % (DATA * CELL);
