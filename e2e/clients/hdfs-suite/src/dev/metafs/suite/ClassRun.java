@@ -75,6 +75,7 @@ final class ClassRun implements TestExecutionListener {
     if (!test.named().isEmpty()) {
       wanted.retainAll(test.named());
     } else if (!Boolean.getBoolean("suite.left-out")) {
+      wanted.removeIf(method -> !test.includes(method));
       leftOut.forEach((method, kind) -> results.add(method, "left out (" + kind + ")", 0, ""));
     }
   }

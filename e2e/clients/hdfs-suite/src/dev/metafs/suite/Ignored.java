@@ -26,6 +26,8 @@ final class Ignored {
     ignore("BlockManager.setBlockRecoveryTimeout BlockManager.flushBlockOps");
     // metafs always captures open files, and always refuses nested snapshots.
     ignore("SnapshotManager.setCaptureOpenFiles SnapshotManager.setAllowNestedSnapshots");
+    // A server needs no call to load the built-in policies.
+    ignore("ErasureCodingPolicyManager.init");
     // Each acknowledged change is on disk.
     ignore("FSEditLog.logSync");
     // These only make text for the log.

@@ -19,6 +19,12 @@ final class Plan {
     String name() {
       return path.substring(path.lastIndexOf('.') + 1);
     }
+
+    boolean includes(String method) {
+      return marks.stream()
+          .filter(mark -> mark.startsWith("only="))
+          .allMatch(("only=" + method)::matches);
+    }
   }
 
   private Plan() {}

@@ -49,9 +49,11 @@ final class StripeAnswers {
 
   private static void policies() {
     String manager = "ErasureCodingPolicyManager.";
-    answer(manager + "getInstance", (it, args) ->
-        new Target(Nameservice.running().get(0).active(), "/")
-            .as(ErasureCodingPolicyManager.class));
+    answer(manager + "getInstance", (it, args) -> {
+      var running = Nameservice.running();
+      return new Target(running.isEmpty() ? null : running.get(0).active(), "/")
+          .as(ErasureCodingPolicyManager.class);
+    });
     answer(manager + "getPolicies", (it, args) -> it.client().getErasureCodingPolicies());
     answer(manager + "getRemovedPolicies",
         (it, args) -> listed(it, ErasureCodingPolicyInfo::isRemoved).toList());
