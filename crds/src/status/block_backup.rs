@@ -64,6 +64,10 @@ pub struct BlockBackupStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicting_blocks: Option<i64>,
 
+    /// Size in bytes of COLD erasure-coded files, without parity. Tiering does not evict them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cold_striped_bytes: Option<i64>,
+
     /// Number of blocks that wait for a replica to be loaded from the store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub loading_blocks: Option<i64>,

@@ -122,6 +122,8 @@ fn figures(blocks: &BlockBackupStatus, is_damaged: bool) -> String {
     });
     let garbage = (blocks.garbage_objects > 0)
         .then(|| format!("{} ({})", blocks.garbage_objects, HumanBytes(blocks.garbage_bytes)));
+    let cold =
+        (blocks.cold_striped_bytes > 0).then(|| HumanBytes(blocks.cold_striped_bytes).to_string());
     let listed = |all: &[String]| (!all.is_empty()).then(|| all.join("; "));
     let former = listed(&blocks.former_directories)
         .map(|all| format!("{} ({all})", HumanBytes(blocks.former_bytes)));
@@ -149,6 +151,7 @@ fn figures(blocks: &BlockBackupStatus, is_damaged: bool) -> String {
     });
     let lines = [
         ("The next complete time waits for", complete.awaited()),
+        ("Groups whose upload waits for a lost data block", if_any(blocks.unrepaired_groups)),
         ("Held for the complete time", held),
         (open_files.as_str(), if_on(blocks.open_files.to_string())),
         ("Uploaded in this term", if_on(amount(blocks.uploaded_blocks, blocks.uploaded_bytes))),
@@ -158,6 +161,7 @@ fn figures(blocks: &BlockBackupStatus, is_damaged: bool) -> String {
         ("Tiering", tiering),
         ("WARM and COLD trees", trees(blocks)),
         ("Blocks that wait for their eviction", if_any(blocks.evicting_blocks)),
+        ("COLD data that stays on disk because it is striped", cold),
         ("Blocks that wait for a replica from the store", if_any(blocks.loading_blocks)),
         ("Separate workers", if_any(blocks.workers)),
         ("Objects", uses_store.then(|| blocks.location.clone())),

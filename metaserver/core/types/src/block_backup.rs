@@ -24,6 +24,8 @@ pub struct BlockBackupStatus {
     pub waiting_bytes: u64,
     /// How long the oldest of them has waited, in ms. A new leader counts from its election.
     pub lag_ms: u64,
+    /// Erasure-coded groups that cannot be uploaded until a data block is rebuilt or returns.
+    pub unrepaired_groups: u64,
     /// Files that are open for writing. Their newest bytes may have no object yet.
     pub open_files: u64,
     /// Blocks that depend on an object in another backup or a former store.
@@ -46,6 +48,8 @@ pub struct BlockBackupStatus {
     pub tiered_tree_count: u64,
     /// Stored blocks that still have more replicas than their policy keeps.
     pub evicting_blocks: u64,
+    /// The data of COLD erasure-coded files, without parity. Tiering leaves it on the DataNodes.
+    pub cold_striped_bytes: u64,
     /// Objects that no file needed at the last search, and that a retention still keeps.
     pub garbage_objects: u64,
     /// The size of their blocks.

@@ -126,6 +126,7 @@ pub fn fields(blocks: &admin::BlockBackupStatus) -> BlockBackupStatus {
     status.tiered_trees = blocks.tiered_trees.iter().map(tiered_tree).collect();
     status.tiered_tree_count = Some(int(blocks.tiered_tree_count));
     status.evicting_blocks = counted(blocks.evicting_blocks);
+    status.cold_striped_bytes = counted(blocks.cold_striped_bytes).filter(|bytes| *bytes > 0);
     status.loading_blocks = counted(blocks.loading_blocks);
     status.garbage_objects = Some(int(blocks.garbage_objects));
     status.garbage_bytes = Some(int(blocks.garbage_bytes));
@@ -179,7 +180,7 @@ pub fn remove_volatile_numbers(status: &mut BlockBackupStatus) {
     (status.lag_seconds, status.open_files) = (None, None);
     (status.evicting_blocks, status.loading_blocks) = (None, None);
     (status.garbage_objects, status.garbage_bytes, status.deleted_objects) = (None, None, None);
-    status.garbage_kept_by = None;
+    (status.garbage_kept_by, status.cold_striped_bytes) = (None, None);
     if let Some(complete) = &mut status.complete {
         // Only a first time, a withdrawal and a new interval are written at once.
         let all = std::mem::take(complete);

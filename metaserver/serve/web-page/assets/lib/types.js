@@ -55,7 +55,7 @@
  *   borrowedBlocks: number, damagedBlocks: number, onlyInStore: number, uploadedBlocks: number,
  *   uploadedBytes: number, verifiedMs: number | null, verifying: boolean, drain: string | null,
  *   loadingBlocks: number, evictingBlocks: number, tiering: boolean, tieredTreeCount: number,
- *   tieringPaused?: boolean, complete?: CompleteStatus | null,
+ *   tieringPaused?: boolean, complete?: CompleteStatus | null, coldStripedBytes?: number,
  *   garbageObjects: number, garbageBytes: number, workers: number,
  *   storedBytes?: number | null, checkingDamage?: boolean, fullReadPercent?: number | null,
  *   historyDamagedUntilMs?: number | null,

@@ -66,6 +66,7 @@ export function contentsFacts(blocks, isDamaged = false) {
     loadingBlocks > 0 && ["Waiting for a replica", counted(loadingBlocks, "block")],
     (tiering || trees > 0) && ["WARM and COLD", `${counted(trees, "tree")}, tiering is ${state}`],
     evictingBlocks > 0 && ["Waiting for eviction", counted(evictingBlocks, "block")],
+    !!blocks.coldStripedBytes && ["COLD but striped, so on disk", bytes(blocks.coldStripedBytes)],
     garbageObjects > 0 && ["Kept only for restores", amount(garbageObjects, blocks.garbageBytes)],
     !!blocks.garbageKeptBy?.length && ["Kept because", blocks.garbageKeptBy.join("; ")],
     !!blocks.formerBytes && ["Left in former stores", bytes(blocks.formerBytes)],

@@ -27,6 +27,16 @@ fn name(count: u64, (one, several): (&str, &str), paths: &[Option<String>]) -> O
     (count > 0).then(|| format!("{count} {noun} ({})", names.join(", ")))
 }
 
+fn repairs(groups: u64) -> Option<String> {
+    let noun = if groups == 1 { "group that lacks" } else { "groups that lack" };
+    (groups > 0).then(|| {
+        format!(
+            "the repair of {groups} erasure-coded {noun} a data block (start the DataNode that has \
+             it, or add one for the rebuilt block)"
+        )
+    })
+}
+
 /// `open` counts the files that must still be closed. The result is never empty.
 pub(super) fn waits(status: &BackupStatus, open: u64, paths: &Paths) -> Vec<String> {
     let blocks = status.blocks.clone().unwrap_or_default();
@@ -42,6 +52,7 @@ pub(super) fn waits(status: &BackupStatus, open: u64, paths: &Paths) -> Vec<Stri
         name(open, ("open file", "open files"), &paths.open),
         name(blocks.damaged_blocks, damaged, &paths.damaged),
         name(blocks.waiting_blocks, ("block to upload", "blocks to upload"), &paths.waiting),
+        repairs(blocks.unrepaired_groups),
         blocks.counting.then(|| "the leader's first check of all blocks".to_owned()),
         blocks.running_check().or(verifying),
         upload,

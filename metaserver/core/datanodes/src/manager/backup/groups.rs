@@ -1,11 +1,15 @@
-//! Chooses the DataNodes for the upload and the load of a group.
+//! Chooses the DataNodes for the upload and the load of a group, and counts groups for the status.
 
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_types::block_jobs::Task;
+use metafs_types::striping::block_number;
 use rand::rngs::SmallRng;
 use rand::seq::IteratorRandom as _;
 
+use super::Backup;
+use super::lengths::Lengths;
 use super::orders::{make_room, target};
+use crate::block_set::BlockSet;
 use crate::datanode::Datanode;
 use crate::manager::copies;
 use crate::manager::round::Round;
@@ -14,6 +18,45 @@ use crate::rules::groups::Group;
 use crate::rules::{Holder, group_objects};
 use crate::state::State;
 use crate::storage_types::Fallback;
+
+#[derive(Debug, Default)]
+pub(super) struct GroupCounts {
+    /// COLD groups on DataNodes, which tiering would evict if they were replicated.
+    pub cold: BlockSet,
+    /// By their numbers, which are closer to each other than their ids.
+    pub cold_lengths: Lengths,
+    /// Groups that cannot be uploaded, because no DataNode that answers has one of the data blocks.
+    pub unrepaired: BlockSet,
+}
+
+impl Backup {
+    /// `may_be_unreported`: DataNodes may have further replicas than the `holders`.
+    pub(super) fn count_group(
+        &mut self,
+        id: u64,
+        block: Option<&FileBlock>,
+        holders: &[Holder],
+        may_be_unreported: bool,
+    ) {
+        let counts = &mut self.groups;
+        if counts.cold.remove(id) {
+            counts.cold_lengths.remove(block_number(id));
+        }
+        counts.unrepaired.remove(id);
+        let Some((row, group)) = block.zip(block.and_then(Group::of)) else { return };
+        if !row.is_finished() || self.only_in_store.contains(id) {
+            return;
+        }
+        if self.context.is_tiering && row.tier.is_tiered() {
+            counts.cold.insert(id);
+            counts.cold_lengths.insert(block_number(id), row.block.length);
+        }
+        let needs_sources = self.waiting.blocks.contains(id) && !self.borrowed.contains(id);
+        if needs_sources && !may_be_unreported && !group_objects::has_sources(&group, holders) {
+            counts.unrepaired.insert(id);
+        }
+    }
+}
 
 /// Returns a replica of each data block, unless one has none.
 pub(super) fn sources(

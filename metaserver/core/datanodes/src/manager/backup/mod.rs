@@ -9,6 +9,7 @@ mod evictions;
 mod failures;
 mod gate;
 mod groups;
+mod lengths;
 mod losses;
 mod orders;
 mod point;
@@ -32,6 +33,7 @@ use self::archived::Archived;
 use self::ends::{Ends, Search};
 use self::evictions::Evictions;
 use self::failures::Failures;
+use self::groups::GroupCounts;
 use self::point::Point;
 use self::rechecks::Rechecks;
 use self::waiting::Waiting;
@@ -108,6 +110,7 @@ pub(super) struct Backup {
     loading: BlockSet,
     evictions: Evictions,
     eviction_delay: Duration,
+    groups: GroupCounts,
     doubted: BlockSet,
     /// Blocks without a mark and without a replica, whose objects are still to be looked for.
     unprobed: BlockSet,
@@ -209,6 +212,7 @@ impl Backup {
             self.changed.extend(changes.blocks.iter().copied());
         } else {
             self.waiting = Waiting::default();
+            self.groups.unrepaired = BlockSet::default();
         }
         let starts_again = (differs || changes.overflowed) && (was_used || self.is_used());
         self.evictions.restart(&changes.blocks);
@@ -246,9 +250,10 @@ impl Backup {
             &self.doubted,
             &self.only_in_store,
             &self.evictions.blocks,
+            &self.groups.cold,
         ];
         (self.context.is_enabled && !block.backed_up().is_some_and(is_own))
-            || (block.tier.is_tiered() && self.context.is_tiering && block.striping.is_none())
+            || (block.tier.is_tiered() && self.context.is_tiering)
             || sets.iter().any(|set| !set.is_empty() && set.contains(block.block.id))
     }
 
@@ -299,7 +304,8 @@ impl Backup {
         }
         let is_absent = board.absent.contains(id);
         self.only_in_store.set(id, lacks_replica && is_in_store);
-        let may_probe = is_in_store || !(round.awaits_reports || circumstances.awaits_report);
+        let may_be_unreported = round.awaits_reports || circumstances.awaits_report;
+        let may_probe = is_in_store || !may_be_unreported;
         let probed = checkable.filter(|_| end.is_some() || (lacks_replica && may_probe));
         let is_probed = probed.is_none_or(|block| self.is_probed(board, block, end.is_some()));
         self.unprobed.set(id, !is_probed);
@@ -308,6 +314,7 @@ impl Backup {
         let counted = if accepted.is_some() { remainder.as_ref() } else { counted };
         let is_intact = block.is_some_and(|block| uploads::has_intact_mark(state, block));
         self.count(id, counted, (is_intact, is_absent), round.now);
+        self.count_group(id, counted, holders, may_be_unreported);
         if !was_damaged
             && (self.damaged.contains(id) || self.lost_deleted.contains(id))
             && let Some(own) = &mut state.leadership
@@ -457,12 +464,14 @@ impl Backup {
             enabled: self.context.is_enabled,
             waiting_blocks: self.waiting.blocks.len(),
             waiting_bytes: self.waiting.bytes(),
+            unrepaired_groups: self.groups.unrepaired.len(),
             borrowed_blocks: self.borrowed.len(),
             damaged_blocks: self.damaged.len(),
             lost_deleted_blocks: self.lost_deleted.len(),
             only_in_store: self.only_in_store.len(),
             loading_blocks: self.loading.len(),
             evicting_blocks: self.evictions.blocks.len(),
+            cold_striped_bytes: self.groups.cold_lengths.sum(),
             uploaded_blocks: self.uploaded.0,
             uploaded_bytes: self.uploaded.1,
             repaired_blocks: self.repaired,

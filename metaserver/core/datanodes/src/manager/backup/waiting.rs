@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use super::lengths::Lengths;
 use crate::block_set::BlockSet;
 
 /// Limit of blocks whose age is recorded. Further ones join the backlog.
@@ -11,8 +12,7 @@ const MAX_FRESH: usize = 50_000;
 #[derive(Debug, Default)]
 pub(super) struct Waiting {
     pub blocks: BlockSet,
-    /// For each bit, the blocks whose length has it. So a length takes a few bytes at most.
-    lengths: BTreeMap<u32, BlockSet>,
+    lengths: Lengths,
     /// When blocks were finished. The time stays during an append, so that frequent appends cannot
     /// hide that no upload succeeds.
     fresh: BTreeMap<u64, Instant>,
@@ -34,9 +34,7 @@ impl Waiting {
         }
         self.forget_length(id);
         self.blocks.insert(id);
-        for bit in (0..u64::BITS).filter(|bit| length >> bit & 1 == 1) {
-            self.lengths.entry(bit).or_default().insert(id);
-        }
+        self.lengths.insert(id, length);
     }
 
     /// `may_return`: a client has opened the block again.
@@ -66,7 +64,7 @@ impl Waiting {
 
     fn forget_length(&mut self, id: u64) {
         if self.blocks.remove(id) {
-            self.lengths.retain(|_, blocks| !(blocks.remove(id) && blocks.is_empty()));
+            self.lengths.remove(id);
         }
     }
 
@@ -79,8 +77,7 @@ impl Waiting {
     }
 
     pub fn bytes(&self) -> u64 {
-        let sums = self.lengths.iter().map(|(bit, blocks)| blocks.len().saturating_mul(1 << bit));
-        sums.fold(0, u64::saturating_add)
+        self.lengths.sum()
     }
 
     /// Since when the oldest block waits.

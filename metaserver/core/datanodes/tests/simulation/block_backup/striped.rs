@@ -2,6 +2,10 @@
 
 use metafs_datanodes::ReplicaState;
 use metafs_datanodes::complete::PointState;
+use metafs_namespace::block_backup::BlockBackupOp;
+use metafs_namespace::command::BlockOp;
+use metafs_namespace::storage_policy::StoragePolicy;
+use metafs_namespace::{Mutation, Op, Settings};
 use metafs_types::block_jobs::JobResult;
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
@@ -90,8 +94,34 @@ fn an_upload_reports_its_corrupt_index_and_waits_for_the_repair() {
     cluster.run(6);
     assert_eq!((take_jobs(cluster.known()), cluster.status().corrupt), (vec![], 1));
     assert_eq!(cluster.known().backup_report().unwrap().examples, [vec![], vec![id]]);
+    assert_eq!(status(&cluster).unrepaired_groups, 1);
     cluster.datanodes[1].is_down = false;
     store.run(&mut cluster, 90);
+    assert_eq!(status(&cluster).unrepaired_groups, 0);
+    assert_whole(&cluster, id);
+}
+
+#[test]
+fn tiering_counts_the_cold_groups_that_stay_on_disk() {
+    let (mut cluster, mut store, id) = with_object();
+    let short = cluster.write_group(1500, &ALL);
+    let mut count = |cluster: &mut Cluster, tiering, tier: StoragePolicy| {
+        let mut backup = cluster.view().settings().unwrap().backup().unwrap();
+        backup.blocks.as_mut().unwrap().tiering = tiering;
+        let settings = Settings { backup: Some(backup), ..Settings::default() };
+        cluster.apply(Op::SetSettings(Box::new(settings))).unwrap();
+        cluster.mutate(Mutation::SetStoragePolicy { path: "/".into(), policy: tier.id() }).unwrap();
+        cluster.manage(BlockOp::Backup(BlockBackupOp::ApplyTiers));
+        store.run(cluster, 20);
+        status(cluster).cold_striped_bytes
+    };
+    for (tiering, bytes) in [(false, 0), (true, FULL + 1500), (false, 0), (true, FULL + 1500)] {
+        assert_eq!(count(&mut cluster, tiering, StoragePolicy::Cold), bytes);
+    }
+    cluster.delete(short);
+    cluster.elect((cluster.leader + 1) % cluster.servers.len());
+    assert_eq!(count(&mut cluster, true, StoragePolicy::Cold), FULL);
+    assert_eq!(count(&mut cluster, true, StoragePolicy::Hot), 0);
     assert_whole(&cluster, id);
 }
 
