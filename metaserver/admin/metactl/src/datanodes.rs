@@ -178,7 +178,10 @@ fn datanode_table(datanodes: &[DatanodeStatus]) -> String {
 fn list(status: &DatanodesStatus) -> String {
     let mut datanodes = datanode_table(&status.datanodes);
     let policies = status.redundancy.iter().flat_map(|known| &known.policies);
-    let shortages = policies.filter_map(|own| own.shortage(&status.datanodes));
+    let mut shortages = Vec::from_iter(policies.filter_map(|own| own.shortage(&status.datanodes)));
+    if !shortages.is_empty() {
+        shortages.push(metafs_types::PolicyInUse::DELETED_FILES_COUNT.to_owned());
+    }
     let held = status.datanodes.iter().filter_map(DatanodeStatus::why_it_cannot_leave);
     for reason in held.chain(shortages) {
         datanodes += &format!("\n{}\n", reason.escape_default());

@@ -21,6 +21,10 @@ pub struct PolicyInUse {
 }
 
 impl PolicyInUse {
+    /// Follows a shortage, because no listing shows these files.
+    pub const DELETED_FILES_COUNT: &str =
+        "Deleted files count too, while the trash, a snapshot or undelete keeps them.";
+
     fn width(&self) -> usize {
         usize::from(self.data) + usize::from(self.parity)
     }

@@ -87,7 +87,8 @@ fn obstacle(view: &DataNodesView, nodes: &[&DataNodeView]) -> String {
     let mut known = nodes.iter().flat_map(|node| node.registrations(leader));
     let mut policies = leader.redundancy.iter().flat_map(|known| &known.policies);
     if let Some(lack) = policies.find_map(|own| own.lack_of_datanodes(count)) {
-        format!("{lack} Add DataNodes, or rewrite these files with another policy.")
+        let note = metafs_admin_api::PolicyInUse::DELETED_FILES_COUNT;
+        format!("{lack} Add DataNodes, or rewrite these files with another policy. {note}")
     } else if count < replication {
         format!(
             "Too few DataNodes remain: {count} for the default replication of {replication}. If \

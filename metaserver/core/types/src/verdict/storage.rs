@@ -26,7 +26,9 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
     }
     let vitals = facts.leader().and_then(|leader| leader.vitals.as_ref());
     if let Some(vitals) = vitals.filter(|own| !own.policy_shortages.is_empty()) {
-        found.add(Reason::ErasureCodingTooWide, vitals.policy_shortages.join(" "));
+        let (all, note) =
+            (vitals.policy_shortages.join(" "), crate::PolicyInUse::DELETED_FILES_COUNT);
+        found.add(Reason::ErasureCodingTooWide, format!("{all} {note}"));
     }
     if storage.rejects_data_nodes {
         let text = format!("A DataNode was rejected, because {MAX_DATANODES} are registered.");

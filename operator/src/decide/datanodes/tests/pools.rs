@@ -48,8 +48,9 @@ fn the_message_says_what_a_decommission_waits_for() {
         let policy = PolicyInUse { id: 4, name: "XOR".into(), data: 2, parity: 1 };
         leader(view).redundancy.get_or_insert_default().policies.push(policy);
     };
-    let cases: [(Change, &str); 7] = [
+    let cases: [(Change, &str); 8] = [
         (stripe, "policy XOR need 3 DataNodes"),
+        (stripe, "Deleted files count too"),
         (|_| (), "is copying"),
         (|view| view.replication = 3, "Too few DataNodes remain: 2"),
         (|view| leader(view).datanodes[3].remaining_bytes = 9, "no room: only 1 of the 2"),
