@@ -3,6 +3,7 @@
 use metafs_namespace::access::Access;
 use metafs_namespace::caller::UNKNOWN_GROUPS;
 use metafs_namespace::command::{BlockOp, RenameMode, RestoreAction, RestoreStep};
+use metafs_namespace::erasure_coding::TableChange;
 use metafs_namespace::policies::{
     Fallback, Item, Policy, PolicyId, PolicyOp, PolicySet, PolicySource, Resource, Rights,
 };
@@ -136,6 +137,26 @@ fn no_policy_replaces_ownership_or_the_sticky_bit() {
     for mutation in [chmod(FILE, 0o777), delete(FILE, false), delete("/d", true)] {
         assert_eq!(change(&mut fs, mutation), Err(None));
     }
+}
+
+#[test]
+fn policies_decide_on_the_erasure_coding_of_a_path_but_not_on_its_table() {
+    const RS: &str = "RS-6-3-1024k";
+    let policies = [
+        allow(1, Resource::tree("*"), Rights::ALL),
+        deny(2, Resource::tree("/d/open"), Rights::WRITE),
+        no_secrets(),
+    ];
+    let (mut fs, paths) = (with(0o700, &policies), ["/d", "/d/open", "/d/secret"]);
+    for name in [Some(RS), None] {
+        let set =
+            |path: &str| Mutation::SetEcPolicy { path: path.into(), policy: name.map(Into::into) };
+        assert_eq!(paths.map(|path| change(&mut fs, set(path))), [Ok(()), Err(Some(2)), Ok(())]);
+    }
+    let found = paths.map(|path| verdict(fs.view().ec_policy_at(&ann(), path)));
+    assert_eq!(found, [Ok(()), Ok(()), Err(Some(9))]);
+    let enable = Mutation::ChangeEcPolicies(Box::new(TableChange::Enable(RS.into())));
+    assert_eq!(change(&mut fs, enable), Err(None));
 }
 
 #[test]

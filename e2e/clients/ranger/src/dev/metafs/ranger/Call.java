@@ -20,7 +20,8 @@ record Call(String user, Kind kind, String path, String other, FsPermission mode
     STATUS, LIST, READ, ACCESS, GET_ACL, GET_XATTRS, LIST_XATTRS, GET_STORAGE_POLICY,
     MKDIRS, CREATE, OVERWRITE, APPEND, TRUNCATE, RECOVER_LEASE,
     DELETE, DELETE_TREE, RENAME, RENAME_OVER,
-    CHMOD, CHGRP, SET_ACL, SET_XATTR, SET_TIMES, SET_REPLICATION, SET_STORAGE_POLICY
+    CHMOD, CHGRP, SET_ACL, SET_XATTR, SET_TIMES, SET_REPLICATION, SET_STORAGE_POLICY,
+    GET_EC_POLICY, SET_EC_POLICY, UNSET_EC_POLICY
   }
 
   static final String DENIED = "AccessControlException";
@@ -64,6 +65,9 @@ record Call(String user, Kind kind, String path, String other, FsPermission mode
       case SET_TIMES -> done(() -> client.setTimes(path, 1000, -1));
       case SET_REPLICATION -> client.setReplication(path, (short) 2);
       case SET_STORAGE_POLICY -> done(() -> client.setStoragePolicy(path, "HOT"));
+      case GET_EC_POLICY -> client.getErasureCodingPolicy(path);
+      case SET_EC_POLICY -> done(() -> client.setErasureCodingPolicy(path, "replication"));
+      case UNSET_EC_POLICY -> done(() -> client.unsetErasureCodingPolicy(path));
     };
   }
 

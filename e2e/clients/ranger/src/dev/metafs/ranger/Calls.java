@@ -108,6 +108,8 @@ public final class Calls {
       for (var entry : client.listPaths("/", new byte[0]).getPartialListing()) {
         client.delete("/" + entry.getLocalName(), true);
       }
+      // So no round depends on the calls of an earlier one.
+      client.setErasureCodingPolicy("/", "replication");
       for (String leaf : leaves) {
         if (leaf.endsWith("/f")) {
           client.create(leaf, false).close();
