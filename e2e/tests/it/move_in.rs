@@ -43,8 +43,8 @@ async fn seal_with(
             name_node: "nn1".into(),
             txid,
             configured,
-            has_ranger: false,
             journal,
+            ..SealRequest::default()
         })
         .await?;
     Ok(())
@@ -105,7 +105,7 @@ async fn the_takeover_needs_the_journal_of_a_seal_and_a_heartbeat_after_the_requ
 
         seal_with(cluster, &only, None).await?;
         let admin = server.admin();
-        admin.put_hdfs_datanodes(&[]).await?;
+        // Like a caller of 0.3.0, it sends no list of DataNodes.
         let mut datanode = Reporter::register(0, server.rpc_address()).await?;
         datanode.full_report(0, encode_report(std::iter::empty())).await?;
         let is_possible = async || Ok(admin.move_in().await?.obstacles.is_empty().then_some(()));
@@ -116,6 +116,53 @@ async fn the_takeover_needs_the_journal_of_a_seal_and_a_heartbeat_after_the_requ
         let early = tokio::time::timeout(Duration::from_millis(500), &mut takeover).await;
         ensure!(early.is_err(), "it has not waited for a heartbeat: {early:?}");
         datanode.live_during(takeover).await.map(drop)
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn without_shared_edits_the_takeover_reads_the_sealed_directory_after_the_heartbeats() {
+    with_cluster(one_server(), TIMEOUT * 3, async |cluster| {
+        cluster.metactl_ok(["move-in", "import", SAMPLE]).await?;
+        let (server, conf) = (cluster.server(0), configure(cluster, "")?);
+        let (admin, current) = (server.admin(), server.dir().join("name/current"));
+        fs::create_dir_all(&current)?;
+        for file in fs::read_dir(format!("{SAMPLE}/current"))? {
+            let file = file?;
+            fs::copy(file.path(), current.join(file.file_name()))?;
+        }
+        let (version, seen) = (current.join("VERSION"), current.join("seen_txid"));
+        let unsealed = fs::read(&version)?;
+        let seal = |id| ["move-in", "seal", "--conf", &conf, "--namenode", id];
+        cluster.metactl_ok(seal("nn2").into_iter().chain(["--gone"])).await?;
+        cluster.metactl_ok(seal("nn1")).await?;
+        admin.put_hdfs_datanodes(&[]).await?;
+        let mut datanode = Reporter::register(0, server.rpc_address()).await?;
+        datanode.full_report(0, encode_report(std::iter::empty())).await?;
+        let is_possible = async || Ok(admin.move_in().await?.obstacles.is_empty().then_some(()));
+        eventually("the end of all obstacles", TIMEOUT, is_possible).await?;
+        let bare = admin.take_over(&TakeOverRequest::default()).await;
+        ensure!(format!("{bare:?}").contains("does not prove the last edit"), "{bare:?}");
+
+        datanode.send_heartbeat().await?;
+        let take_over = ["move-in", "take-over"];
+        let mut refused = Box::pin(cluster.metactl_fails(take_over, "has no seal any more"));
+        let early = tokio::time::timeout(Duration::from_millis(500), &mut refused).await;
+        ensure!(early.is_err(), "it has not waited for a heartbeat: {early:?}");
+        let sealed = fs::read(&version)?;
+        fs::write(&version, unsealed)?;
+        let others = async {
+            refused.await?;
+            // As on another host.
+            fs::remove_file(&version)?;
+            cluster.metactl_fails(take_over, "sealed directories must confirm").await?;
+            fs::write(&version, sealed)?;
+            fs::write(&seen, "99")?;
+            cluster.metactl_fails(take_over, "has run after its seal").await?;
+            fs::write(&seen, "22")?;
+            cluster.metactl_ok(take_over).await
+        };
+        datanode.live_during(Box::pin(others)).await.map(drop)
     })
     .await;
 }

@@ -221,8 +221,7 @@ async fn form(system: System, plan: Plan<'_>, base: &Path) -> anyhow::Result<Clu
 async fn take_over(leader: &Server, datanodes: u32) -> anyhow::Result<()> {
     let admin = leader.admin();
     let (name_node, configured) = ("nn1".to_owned(), BTreeMap::new());
-    let seal =
-        SealRequest { name_node, txid: Some(TXID), configured, has_ranger: false, journal: None };
+    let seal = SealRequest { name_node, txid: Some(TXID), configured, ..SealRequest::default() };
     eventually("the takeover", TIMEOUT, async || {
         // The count of the blocks can outlast a seal.
         admin.seal(&seal).await?;

@@ -82,8 +82,7 @@ async fn seal(server: &Server) -> anyhow::Result<()> {
         name_node: "nn1".into(),
         txid: Some(server.admin().move_in().await?.txid),
         configured: [("nn1".into(), "127.0.0.1:1".into())].into(),
-        has_ranger: false,
-        journal: None,
+        ..SealRequest::default()
     };
     server.admin().seal(&request).await?;
     Ok(())

@@ -38,9 +38,12 @@ pub struct MoveInStatus {
     /// The RPC addresses of the NameNodes.
     #[serde(default)]
     pub name_node_addresses: BTreeMap<String, String>,
-    /// The URI of the JournalNodes on which a seal rests. The takeover must read them again.
+    /// The [`SealRequest::journal`] of a seal. The takeover must read it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub journal: Option<String>,
+    /// The [`SealRequest::directories`] of all seals. Without a journal, the takeover must read one.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub sealed_directories: BTreeSet<String>,
     /// DataNodes that have sent a full report, and are not stale.
     pub data_nodes: u64,
     /// While following: the blocks without a readable replica; `None`: they are not counted yet.
@@ -82,7 +85,7 @@ impl MoveInStatus {
 }
 
 /// The body of `POST /v1/move-in/seal`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SealRequest {
     /// The id of the NameNode.
@@ -94,9 +97,12 @@ pub struct SealRequest {
     /// That file names Ranger's plugin.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_ranger: bool,
-    /// The URI of the JournalNodes that have shown the last acknowledged edit.
+    /// The shared edits, if the seal has read them: the URI of JournalNodes, or a directory's path.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub journal: Option<String>,
+    /// The paths of the sealed directories on the NameNode's host.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub directories: BTreeSet<String>,
 }
 
 /// The answer to `POST /v1/move-in/make-room`.
@@ -131,4 +137,11 @@ pub struct TakeOverRequest {
     /// Accepted obstacles: the name of an obstacle, or a DataNode's `HOST:PORT`.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub accept: BTreeSet<String>,
+    /// Only looks for obstacles, and waits for new heartbeats of the DataNodes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub prepare: bool,
+    /// After `prepare`, the caller has read the edit log of HDFS, and found no acknowledged edit
+    /// after this one. It is required if a seal names a journal or directories.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_txid: Option<u64>,
 }

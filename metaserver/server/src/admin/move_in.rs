@@ -33,6 +33,8 @@ const HEARTBEAT_POLL: Duration = Duration::from_millis(50);
 /// Limits of the list of the DataNodes of HDFS and of each name in it, bytes.
 pub(super) const MAX_LIST: usize = 4 << 20;
 const MAX_NAME: usize = 512;
+/// Limit of the paths and the URI in a seal together, bytes. Each status repeats them.
+const MAX_PATHS: usize = 8 << 10;
 
 /// What prevents the takeover now, although the record and the blocks may allow it.
 #[derive(Default)]
@@ -62,7 +64,8 @@ impl Present {
         let registered = Vec::from_iter(datanodes.datanodes(now).into_iter().map(Registered::from));
         let comparison = Comparison {
             hdfs: hdfs.as_ref(),
-            keeps_list: node.view(|view| view.format().has(HDFS_DATANODES))?,
+            expects_list: node.view(|view| view.format().has(HDFS_DATANODES))?
+                && !server.seals().are_of_older_caller(),
             registered: &registered,
             planned_service: &|node| datanodes.planned_service(node),
             under_replicated: datanodes.move_counts().under_replicated,
@@ -153,6 +156,7 @@ fn status_with(
         name_nodes: record.name_nodes.into_iter().map(|(id, seal)| (id, seal.is_some())).collect(),
         name_node_addresses: record.addresses,
         journal: server.seals().journal(),
+        sealed_directories: server.seals().directories(),
         data_nodes: reporting_datanodes(server),
         missing_blocks: facts.missing_blocks,
         under_replicated_blocks: counts.under_replicated,
@@ -201,13 +205,23 @@ fn relies_on_seal(node: &Replica, name_node: &str) -> bool {
 
 /// `POST /v1/move-in/seal`.
 pub async fn seal(State(admin): State<AdminState>, body: Bytes) -> Result<Json<Done>, AdminError> {
-    let SealRequest { name_node, txid, configured, has_ranger, journal } = parse(&body)?;
+    let SealRequest { name_node, txid, configured, has_ranger, journal, directories } =
+        parse(&body)?;
+    if directories.iter().chain(&journal).map(String::len).sum::<usize>() > MAX_PATHS {
+        let message = format!("the directories and the journal may have {MAX_PATHS} bytes");
+        return Err(AdminError::new(ErrorCode::BadRequest, message));
+    }
     let seal = txid.map_or(Seal::Gone, |txid| Seal::Directories { txid });
     let (server, node) = (admin.server.clone(), admin.node()?.clone());
     let (name, term, now) = (name_node.clone(), term(&node), Instant::now());
     let address = configured.get(&name).cloned();
     let done = admin.propose(Op::MoveIn(MoveOp::Seal { name_node, seal, configured })).await?;
-    server.seals().confirm(name.clone(), term, now, has_ranger, journal);
+    server.seals().confirm(
+        name.clone(),
+        term,
+        now,
+        seals::Found { has_ranger, journal, directories },
+    );
     if let Some(address) = address {
         tokio::spawn(async move {
             let is_needed = || relies_on_seal(&node, &name);
@@ -302,7 +316,16 @@ pub async fn take_over(
     let asked = Instant::now();
     // Other obstacles are named without a wait.
     let mut entry = check_takeover(&admin, &request).await?;
-    if is_following(admin.node()?)? {
+    let node = admin.node()?;
+    if request.prepare {
+        if is_following(node)? {
+            await_heartbeats(&admin.server, asked).await;
+            admin.server.seals().prepare(Instant::now());
+        }
+        return Ok(done(node.applied_index()));
+    }
+    // A second wait would outdate the proof of the last edit.
+    if request.last_txid.is_none() && is_following(node)? {
         await_heartbeats(&admin.server, asked).await;
         entry = check_takeover(&admin, &request).await?;
     }
@@ -325,7 +348,8 @@ async fn check_takeover(
     admin: &AdminState,
     request: &TakeOverRequest,
 ) -> Result<MoveOp, AdminError> {
-    let TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, ref accept } = *request;
+    let TakeOverRequest { missing_in_hdfs, orphan_newer_blocks, ref accept, prepare, last_txid } =
+        *request;
     let accepted = Accepted { missing_blocks: missing_in_hdfs, newer_blocks: orphan_newer_blocks };
     let node = admin.node()?;
     node.read().await?;
@@ -345,7 +369,15 @@ async fn check_takeover(
         if !obstacles.contains(&Obstacle::Counting) || Instant::now() >= deadline {
             let present =
                 Present::observe(&admin.server, node, (&record, &facts), of_zones, accept);
-            break (present.map_err(internal)?.sentences(&obstacles), facts.reported);
+            let mut sentences = present.map_err(internal)?.sentences(&obstacles);
+            if sentences.is_empty() && !prepare && record.phase == Phase::Following {
+                sentences.extend(admin.server.seals().unproven(
+                    last_txid,
+                    record.txid,
+                    Instant::now(),
+                ));
+            }
+            break (sentences, facts.reported);
         }
         tokio::time::sleep(COUNT_INTERVAL).await;
     };

@@ -126,8 +126,8 @@ impl fmt::Display for Doubt {
 
 pub(crate) struct Comparison<'a> {
     pub hdfs: Option<&'a HdfsDataNodes>,
-    /// The format of the cluster can store that list.
-    pub keeps_list: bool,
+    /// The format of the cluster can store that list, and the caller can send it.
+    pub expects_list: bool,
     pub registered: &'a [Registered],
     /// The state that a DataNode would get if it registered.
     pub planned_service: &'a dyn Fn(&HdfsDataNode) -> Service,
@@ -177,13 +177,13 @@ impl Comparison<'_> {
         found.into_iter().map(|(kind, cases)| Doubt { kind, cases }).collect()
     }
 
-    /// In a format without the list, only the blocks can show that no DataNode is absent.
+    /// Where no list is expected, only the blocks can show that no DataNode is absent.
     fn why_unknown(&self) -> Option<String> {
         match self.hdfs.map(|list| self.now_ms.saturating_sub(list.listed_ms)) {
             Some(age) => {
                 (age > CURRENT_MS).then(|| format!("their list is {} minutes old", age / 60_000))
             }
-            None if self.keeps_list && !self.registered.is_empty() => {
+            None if self.expects_list && !self.registered.is_empty() => {
                 Some("there is no list, so their racks and states are not compared".into())
             }
             None => (self.under_replicated > 0).then(|| {
@@ -236,7 +236,7 @@ mod tests {
     fn nothing() -> Comparison<'static> {
         Comparison {
             hdfs: None,
-            keeps_list: true,
+            expects_list: true,
             registered: &[],
             planned_service: &|_| Service::InService,
             under_replicated: 0,
@@ -282,7 +282,7 @@ mod tests {
         let list = HdfsDataNodes { listed_ms: 0, nodes: Vec::new() };
         let old = Comparison { hdfs: Some(&list), now_ms: CURRENT_MS + 1, ..nothing() };
         let registered = &[here(1)];
-        assert!(kinds(&Comparison { registered, keeps_list: false, ..nothing() }, "").is_empty());
+        assert!(kinds(&Comparison { registered, expects_list: false, ..nothing() }, "").is_empty());
         for unknown in [
             old,
             Comparison { registered, ..nothing() },

@@ -1,4 +1,4 @@
-//! Finds the directories of a NameNode for `seal` and `unseal`.
+//! Finds the directories of a NameNode for `seal` and `unseal`, and their last edit.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use metafs_hdfs_storage::configuration::Directories;
 use metafs_hdfs_storage::directory::NameDirectory;
+use metafs_hdfs_storage::edits;
 
 /// Leaves out the directories that a person has declared `lost`. One sealed directory is enough to
 /// keep a NameNode from starting.
@@ -46,6 +47,13 @@ pub(super) fn open(all: &Directories) -> anyhow::Result<Vec<NameDirectory>> {
         distinct.insert(directory.root().to_owned(), directory);
     }
     Ok(distinct.into_values().collect())
+}
+
+/// Returns the last transaction of which a directory has any trace.
+pub(super) fn last_txid(directory: &NameDirectory) -> anyhow::Result<u64> {
+    let image = directory.images()?.last().map(|image| image.txid);
+    let stored = edits::last_txid(&directory.current())?.max(image);
+    Ok(directory.seen_txid()?.max(stored.unwrap_or(0)))
 }
 
 #[cfg(test)]

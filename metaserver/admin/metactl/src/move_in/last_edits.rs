@@ -7,18 +7,18 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use metafs_hdfs_storage::configuration::{Configuration, Directories, NameNode, Nameservice};
+use metafs_hdfs_storage::directory::NameDirectory;
 use metafs_namespace::move_in::Seal;
 
 use super::hdfs_access::HdfsAccess;
 use super::journal::{self, Follower};
 use crate::cluster_client::ClusterClient;
 
-/// It is empty if the local directories are certain to contain all edits of the NameNode.
 #[derive(Default)]
 pub(super) struct Proof {
-    /// The txid for the seal. A NameNode that is gone has none.
+    /// The txid for the seal; `None`: the NameNode is gone, or its directories have all its edits.
     pub txid: Option<u64>,
-    /// The URI of the JournalNodes that were read.
+    /// The URI of the JournalNodes that were read, or the path of the shared directory.
     pub journal: Option<String>,
 }
 
@@ -42,7 +42,9 @@ pub(super) async fn prove(
             "the local directories of this NameNode may lack its last edits. Add one of them to \
              dfs.namenode.edits.dir.required, and run the NameNode with that setting first"
         );
-        return Ok(Proof::default());
+        let shared = own.shared_directory().and_then(|path| NameDirectory::open(&path).ok());
+        let journal = shared.filter(|_| !is_gone).map(|it| it.root().display().to_string());
+        return Ok(Proof { txid: None, journal });
     };
     let send = async {
         let follower = Follower::open(cluster, address, &configuration, access).await?;

@@ -13,6 +13,7 @@ mod rehearse;
 mod running;
 mod seal;
 mod status;
+mod still_sealed;
 mod take_over;
 mod tokens;
 
@@ -88,7 +89,7 @@ pub enum Command {
     /// Makes the cluster serve in place of HDFS. Only `metactl move-out` leads back from there.
     ///
     /// It is refused until every NameNode has a recent seal, and no edit, block or DataNode is
-    /// missing.
+    /// missing. Run it on the host and as the user of the last `seal`.
     TakeOver(take_over::Options),
     /// Ends the move, so that blocks of HDFS can be deleted, and evicted to the object store.
     Finalize {

@@ -13,7 +13,6 @@ use metafs_hdfs_storage::configuration::{
     Configuration, Directories, Environment, NameNode, Nameservice,
 };
 use metafs_hdfs_storage::directory::NameDirectory;
-use metafs_hdfs_storage::edits;
 use metafs_hdfs_storage::seal::Locked;
 use metafs_move_in::check::has_ranger;
 use metafs_namespace::features::POLICIES;
@@ -149,20 +148,28 @@ impl Chosen {
         Ok(())
     }
 
-    fn request(&self, txid: Option<u64>, journal: Option<String>, leader: &Status) -> SealRequest {
-        // Older servers reject the last two fields.
+    fn request(
+        &self,
+        txid: Option<u64>,
+        journal: Option<String>,
+        sealed: &[(NameDirectory, Locked)],
+        leader: &Status,
+    ) -> SealRequest {
+        // Older servers reject the last three fields.
         let knows_fields = leader.supported_formats.newest.has(POLICIES);
         let configured = self
             .nameservice
             .namenodes
             .iter()
             .map(|own| (own.name().to_owned(), own.rpc_address.clone()));
+        let paths = sealed.iter().map(|(own, _)| own.root().display().to_string());
         SealRequest {
             name_node: self.namenode.name().into(),
             txid,
             configured: configured.collect(),
             has_ranger: knows_fields && has_ranger(&self.configuration),
             journal: journal.filter(|_| knows_fields),
+            directories: paths.filter(|_| knows_fields).collect(),
         }
     }
 }
@@ -174,13 +181,6 @@ async fn is_member(address: &String, names: &[String], members: &[SocketAddr]) -
 /// A host that is gone may have no addresses.
 async fn resolve(address: &str) -> Vec<SocketAddr> {
     timeout(PROBE_TIMEOUT, lookup_host(address)).await.into_iter().flatten().flatten().collect()
-}
-
-/// Returns the last transaction of which a directory has any trace.
-fn last_txid(directory: &NameDirectory) -> anyhow::Result<u64> {
-    let image = directory.images()?.last().map(|image| image.txid);
-    let stored = edits::last_txid(&directory.current())?.max(image);
-    Ok(directory.seen_txid()?.max(stored.unwrap_or(0)))
 }
 
 /// Seals the NameNode, records that, and sends its remaining edits. With `is_gone`, only records
@@ -215,10 +215,10 @@ pub async fn seal(
         last_edits::prove(cluster, configuration, nameservice, namenode, own, access, is_gone)
             .await?;
     for (directory, _) in &directories {
-        txid = txid.max(Some(last_txid(directory)?));
+        txid = txid.max(Some(directories::last_txid(directory)?));
     }
     directories.iter().try_for_each(|(_, locked)| locked.seal(name))?;
-    let recorded = leader.seal(&chosen.request(txid, journal, &status)).await;
+    let recorded = leader.seal(&chosen.request(txid, journal, &directories, &status)).await;
     recorded.context("the cluster has not recorded the seal; run the command again")?;
     let capture = follow::capture_of(&chosen.configuration)?;
     for (directory, _) in directories.iter().filter(|_| before.phase == MovePhase::Following) {

@@ -65,6 +65,13 @@ pub struct Directories {
     pub shared_edits: Vec<String>,
 }
 
+impl Directories {
+    /// The path of the shared edits, if they are files, as with NFS.
+    pub fn shared_directory(&self) -> Option<PathBuf> {
+        self.shared_edits.iter().find_map(|uri| local_path(uri))
+    }
+}
+
 impl Configuration {
     /// The nameservice `wanted`, or else the only one that belongs to this cluster.
     ///
