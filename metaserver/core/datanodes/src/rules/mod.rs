@@ -142,7 +142,8 @@ pub(crate) fn part(row: &FileBlock, holder: &Holder) -> Block {
 pub(crate) enum Origin {
     /// This one. If no file has the block, it was removed.
     Own,
-    /// A former cluster, after the backup that this one was restored from.
+    /// A former cluster, after the backup that this one was restored from, or HDFS in edits that
+    /// the takeover has lacked.
     Gap,
     /// The HDFS that this one has taken over from, and the move is not finalized.
     Held,
@@ -155,6 +156,9 @@ pub(crate) enum Origin {
 pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holder]) -> Origin {
     let live = holders.iter().filter(|holder| holder.standing.is_live);
     let number = block_number(id);
+    let has_skipped_stamp = |holder: &Holder| {
+        jump_over(jumps, holder.replica.generation_stamp, |at| at.stamp).is_some_and(|it| it.is_gap)
+    };
     match live.map(|holder| holder.replica.generation_stamp).max() {
         stamp if is_foreign(id, stamp.unwrap_or(0)) => Origin::Foreign,
         // A takeover that knew no groups has not moved the counters past their stamps.
@@ -164,6 +168,7 @@ pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holde
         }
         _ if is_future(pool, jumps, id, 0) => Origin::Foreign,
         _ if is_hdfs_group(id) && number > pool.last_hdfs_group => Origin::Foreign,
+        _ if pool.has_merged_counters() && holders.iter().any(has_skipped_stamp) => Origin::Gap,
         _ if pool.holds(id) => Origin::Held,
         _ if pool.gaps.iter().any(|gap| gap.contains(&number)) => Origin::Gap,
         _ if jump_over(jumps, number, |counters| counters.block).is_some() => Origin::Gap,

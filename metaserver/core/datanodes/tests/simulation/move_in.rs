@@ -6,6 +6,7 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::move_in::{Accepted, MoveIn, MoveOp, Obstacle, Seal};
 use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{MemoryRows, Op, keys};
+use metafs_types::striping::GroupId;
 
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::datanode::replica;
@@ -128,6 +129,35 @@ fn deleted_blocks_of_hdfs_stay_until_the_move_is_finalized_even_after_a_restore(
         cluster.run(20);
         assert_eq!((replicas(&cluster), held(&cluster)), ([0; 3], (0, 0)));
     }
+}
+
+/// After a way back, HDFS counts its groups and its other blocks from the same number.
+#[test]
+fn blocks_of_missing_edits_become_orphans_if_the_other_counter_of_hdfs_has_passed_them() {
+    let mut cluster = Cluster::new(1);
+    let mut pool = cluster.view().block_pool().unwrap().unwrap();
+    let (number, stamp) = (pool.last_block + 10, pool.last_generation_stamp);
+    pool.count_hdfs_group(number);
+    let mut image = cluster.rows.clone();
+    image.rows.insert(keys::BLOCK_POOL_KEY.into(), keys::encode(&pool).unwrap());
+    follow(&mut cluster, image);
+    take_over(&mut cluster);
+    let [removed, missed] = [number - 1, number].map(|own| GroupId::numbered(own).get());
+    for (id, generation_stamp) in [(removed, stamp), (missed, stamp + 1), (number, stamp + 2)] {
+        let block = Block { id, generation_stamp, length: 1 };
+        cluster.datanodes[0].store(replica(block, ReplicaState::Finalized));
+        cluster.promised.insert(id, (0, 0));
+    }
+    let own = cluster.write(1, &[0], false);
+    cluster.delete(own);
+    cluster.run(20);
+    assert_eq!((cluster.status().orphaned, held(&cluster).0), (2, 1));
+    cluster.apply(Op::MoveIn(MoveOp::Finalize)).unwrap();
+    cluster.run(20);
+    assert!(cluster.datanodes[0].disk.keys().eq(&[number, missed]));
+    cluster.manage(BlockOp::DeleteOrphans);
+    cluster.run(20);
+    assert!(cluster.datanodes[0].disk.is_empty());
 }
 
 #[test]

@@ -257,6 +257,12 @@ impl BlockPool {
         self.held_through != 0 && crate::striping::block_number(block) <= self.held_through
     }
 
+    /// Whether `last_block` may stand for both counters of HDFS. Then one of them has not given
+    /// out all numbers below it.
+    pub fn has_merged_counters(&self) -> bool {
+        self.last_hdfs_group == LAST_RESERVED_BLOCK
+    }
+
     /// Records that HDFS has given out the groups up to this number.
     pub fn count_hdfs_group(&mut self, number: u64) {
         self.last_hdfs_group = self.last_hdfs_group.max(number.min(LAST_RESERVED_BLOCK));

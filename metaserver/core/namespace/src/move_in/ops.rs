@@ -142,10 +142,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Io, obstacle.to_string());
         }
         let mut pool = self.block_pool()?;
-        if reported.lead(Counters::of(&pool)) > 0
-            && pool.last_hdfs_group < LAST_RESERVED_BLOCK
-            && self.follows_coding()?
-        {
+        let (followed, is_merged) = (Counters::of(&pool), pool.has_merged_counters());
+        if reported.lead(followed) > 0 && !is_merged && self.follows_coding()? {
             // The groups of missing edits become orphans, like their other blocks.
             pool.gaps.insert(0, pool.last_hdfs_group + 1..=LAST_RESERVED_BLOCK);
             pool.count_hdfs_group(LAST_RESERVED_BLOCK);
@@ -158,7 +156,12 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         // Writers have renewed their leases in HDFS.
         self.state.leases_restarted_ms = self.now();
         self.skip_inodes();
-        Ok(self.skip_past(reported, 0)?)
+        self.skip_past(reported, 0)?;
+        if is_merged {
+            // Only their stamps tell the blocks of missing edits from those that HDFS has removed.
+            self.record_skipped_stamps(followed)?;
+        }
+        Ok(())
     }
 
     fn finalize_move(&mut self) -> Result<(), Failure> {

@@ -194,6 +194,15 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         })
     }
 
+    /// Records the generation stamps of the gap that was just added after `from`.
+    pub(crate) fn record_skipped_stamps(&mut self, from: Counters) -> Result<(), Failure> {
+        let to = Counters::of(&self.block_pool()?);
+        Ok(self.edit_jumps(|jumps| {
+            jumps.iter_mut().for_each(|jump| jump.is_gap = true);
+            jumps.push(Jump { from, to, is_gap: true });
+        })?)
+    }
+
     /// Adds a gap. `end` computes its last numbers from the present ones.
     fn add_gap(&mut self, end: impl FnOnce(Counters) -> Counters) -> Result<(), RowsError> {
         let Some(mut pool) = self.find_block_pool()? else { return Ok(()) };
