@@ -7,8 +7,8 @@
 //!
 //! A DataNode gets at most one replica of a block, and needs a disk with room. Overloaded DataNodes
 //! are chosen only if the block would have too few replicas otherwise, and stale ones only if it
-//! would have none. A fallback of the storage policy is used when no DataNode has a wanted type,
-//! or when all replicas would be in one rack otherwise.
+//! could not be written. A fallback of the storage policy is used when no DataNode has a wanted
+//! type, or when the block would depend on one rack otherwise.
 
 mod candidates;
 mod search;
@@ -19,12 +19,14 @@ use std::ops::Range;
 use std::time::Instant;
 
 use metafs_namespace::storage_type::StorageType;
+use metafs_types::striping::Striping;
 use rand::Rng;
 
 use crate::StorageReport;
 use crate::datanode::Datanode;
 use crate::fleet::{Index, Tally};
 use crate::locality::Position;
+use crate::rules::groups::Spread;
 use crate::state::State;
 use crate::storage_types::{Types, satisfy};
 use search::Search;
@@ -56,8 +58,15 @@ pub struct Request {
     /// DataNodes that the client prefers: a host name or an IP address, with or without a port.
     pub favored: Vec<String>,
     pub types: Types,
-    /// The replicas are the internal blocks of a group.
-    pub is_group: bool,
+    /// If set, the replicas are the internal blocks of a group.
+    pub striping: Option<Striping>,
+}
+
+impl Request {
+    /// With fewer DataNodes, a client cannot write.
+    pub fn needed(&self) -> usize {
+        self.striping.map_or(1, |own| own.data.into())
+    }
 }
 
 /// A DataNode for a new replica, and its storage.
@@ -191,9 +200,10 @@ impl<'a> Policy<'a> {
             unusable,
             favored,
             existing,
-            max_per_rack: match request.is_group {
-                true => replicas.div_ceil(tally.racks().max(1)),
-                false => max_per_rack(replicas, tally.racks()),
+            max_per_rack: match request.striping {
+                Some(_) if replicas <= tally.racks() => 1,
+                Some(_) => Spread::of(tally.rack_sizes()).per_rack(replicas),
+                None => max_per_rack(replicas, tally.racks()),
             },
             max_transfers: twice_average.max(MIN_OVERLOAD),
         }
@@ -202,28 +212,34 @@ impl<'a> Policy<'a> {
     /// Returns the DataNodes for new replicas in the order of the pipeline. They may be fewer than
     /// the request wants.
     pub fn choose(&self, rng: &mut impl Rng) -> Vec<Choice<'_>> {
-        let idle = self.attempt(Demand::Idle, &[], rng);
+        let idle = self.attempt(Demand::Idle, &[], &[], rng);
         if idle.len() >= self.request.replicas {
             return idle;
         }
         let (fallbacks, counts) = (self.request.types.fallbacks(), &self.tally.counts);
-        let answering = self.attempt(Demand::Answering, fallbacks, rng);
-        if answering.is_empty() && counts.answering < counts.in_service {
-            return self.attempt(Demand::Stale, fallbacks, rng);
+        let answering = self.attempt(Demand::Answering, &[], fallbacks, rng);
+        if answering.len() < self.request.needed() && counts.answering < counts.in_service {
+            return self.attempt(Demand::Stale, &answering, fallbacks, rng);
         }
         answering
     }
 
-    fn attempt(
-        &self,
+    /// Returns the `kept` choices of an earlier attempt, and then its own.
+    fn attempt<'s>(
+        &'s self,
         demand: Demand,
+        kept: &[Choice<'s>],
         fallbacks: &[StorageType],
         rng: &mut impl Rng,
-    ) -> Vec<Choice<'_>> {
+    ) -> Vec<Choice<'s>> {
         let (replicas, types) = (self.request.replicas, &self.request.types);
         // With one more than there are DataNodes, a single one can have either type of the policy.
         let mut wanted = types.wanted(replicas.min(self.tally.counts.in_service + 1));
         let mut search = Search::new(self, demand);
+        for &choice in kept {
+            satisfy(&mut wanted, choice.storage.kind);
+            search.add(choice);
+        }
         while search.chosen.len() < replicas
             && let Some((&first, &last)) = wanted.first().zip(wanted.last())
         {
@@ -232,13 +248,16 @@ impl<'a> Policy<'a> {
             let mut options = pairs.filter_map(|pair| search.best(pair, rng));
             let Some(best) = options.next() else { break };
             // A group survives a busy DataNode, but perhaps not the loss of a crowded rack.
-            if self.request.is_group && matches!(demand, Demand::Idle) && search.crowds(&best) {
+            if self.request.striping.is_some()
+                && matches!(demand, Demand::Idle)
+                && search.crowds(&best)
+            {
                 break;
             }
-            let best = match search.leaves_one_rack(&best) {
+            let best = match search.depends_on_rack(&best) {
                 // The caller tries again with its fallbacks.
                 true if fallbacks != types.fallbacks() => break,
-                true => options.find(|other| !search.leaves_one_rack(other)).unwrap_or(best),
+                true => options.find(|other| !search.depends_on_rack(other)).unwrap_or(best),
                 false => best,
             };
             satisfy(&mut wanted, best.storage.kind);

@@ -87,7 +87,7 @@ impl<'a> Search<'a> {
             self.full_racks.push(rack);
         }
         let all = self.policy.tally.racks();
-        if self.policy.request.is_group && self.racks.len() >= all {
+        if self.policy.request.striping.is_some() && self.racks.len() >= all {
             let mut used = self.racks.clone();
             used.sort_unstable();
             let counts = || used.chunk_by(|one, next| one == next).map(<[_]>::len);
@@ -104,8 +104,12 @@ impl<'a> Search<'a> {
         self.preference(choice.datanode).is_rack_full
     }
 
-    /// Whether all replicas would be in one rack, although they should not.
-    pub fn leaves_one_rack(&self, choice: &Choice<'_>) -> bool {
+    /// Whether the block would be lost with the rack of a choice, which has its share already.
+    pub fn depends_on_rack(&self, choice: &Choice<'_>) -> bool {
+        if let Some(striping) = self.policy.request.striping {
+            let limit = self.policy.max_per_rack.max(striping.parity.into());
+            return self.count_in(&choice.datanode.rack) >= limit;
+        }
         self.racks.len() >= self.policy.max_per_rack
             && self.racks.iter().all(|rack| **rack == *choice.datanode.rack)
     }
@@ -120,7 +124,7 @@ impl<'a> Search<'a> {
             return Some(best);
         }
         let rack = match self.racks[..] {
-            [first, second] if first != second && !self.policy.request.is_group => {
+            [first, second] if first != second && self.policy.request.striping.is_none() => {
                 Some(Area::Rack(second))
             }
             _ => None,
@@ -230,9 +234,9 @@ impl<'a> Search<'a> {
             is_rack_full: self.full_racks.contains(&rack),
             favor: self.policy.favored.get(&datanode.index).copied().unwrap_or(usize::MAX),
             distance: distance.filter(|_| self.racks.is_empty()),
-            misfit: match self.policy.request.is_group {
-                true => self.count_in(rack).saturating_sub(self.fewest),
-                false => is_misfit(&self.racks, rack).into(),
+            misfit: match self.policy.request.striping {
+                Some(_) => self.count_in(rack).saturating_sub(self.fewest),
+                None => is_misfit(&self.racks, rack).into(),
             },
         }
     }

@@ -3,6 +3,7 @@ use std::net::Ipv4Addr;
 
 use metafs_namespace::blocks::Target;
 use metafs_namespace::settings::Service;
+use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_types::{Machine, MachinesUpdate};
 use proptest::prelude::*;
 use rand::rngs::StdRng;
@@ -11,6 +12,8 @@ use rand::{Rng, SeedableRng};
 use super::*;
 use crate::reservations::Purpose;
 use crate::{Registration, STALE_AFTER, StorageKind};
+
+const RS_6_3: Striping = Striping { policy: 1, data: 6, parity: 3, cell: 1 << 20 };
 
 struct Described {
     registration: Registration,
@@ -47,6 +50,10 @@ fn datanodes(racks: &[u8]) -> Vec<Described> {
 
 fn writer(number: u8, replicas: usize) -> Request {
     Request { replicas, writer: Some(ip(number)), ..Request::default() }
+}
+
+fn group(number: u8) -> Request {
+    Request { striping: Some(RS_6_3), ..writer(number, 9) }
 }
 
 /// Registers the DataNodes, and returns the time at which the stale ones have become stale.
@@ -87,11 +94,43 @@ fn a_group_is_spread_over_the_racks_as_evenly_as_their_datanodes_allow() {
         let racks = Vec::from_iter((0..).zip(sizes).flat_map(|(rack, size)| vec![rack; *size]));
         let mut all = datanodes(&racks);
         all.last_mut().unwrap().transfers = 1000;
-        let chosen = choose(&Request { is_group: true, ..writer(1, 9) }, &all, seed);
+        let chosen = choose(&group(1), &all, seed);
         let used = sorted(chosen.iter().map(|own| racks[usize::from(*own)]).collect());
         let mut counts = Vec::from_iter(used.chunk_by(|a, b| a == b).map(<[_]>::len));
         counts.sort_unstable();
         assert_eq!((chosen[0], &counts[..]), (1, expected));
+    }
+}
+
+#[test]
+fn a_group_avoids_overloaded_datanodes_beside_a_small_rack() {
+    let mut all = datanodes(&[0, 0, 0, 0, 0, 1, 1, 1, 1, 2]);
+    all[0].transfers = 1000;
+    assert_eq!(sorted(choose(&group(0), &all, 1)), Vec::from_iter(1..10));
+}
+
+#[test]
+fn a_group_gets_stale_datanodes_only_if_too_few_others_are_left_for_its_data() {
+    for (answering, expected) in [(6, 6), (5, 9), (0, 9)] {
+        let mut all = datanodes(&[0; 10]);
+        all[answering..].iter_mut().for_each(|own| own.is_stale = true);
+        let chosen = choose(&group(0), &all, 1);
+        assert_eq!(chosen.len(), expected);
+        assert!(chosen[..answering].iter().all(|own| usize::from(*own) < answering));
+    }
+}
+
+#[test]
+fn a_group_uses_a_fallback_type_only_to_survive_the_loss_of_a_rack() {
+    let types = Types { policy: StoragePolicy::AllSsd, ..Types::default() };
+    let request = Request { types, ..group(0) };
+    for racks_with_ssd in 1..=3 {
+        let mut all = datanodes(&Vec::from_iter((0..90).map(|number| number / 9)));
+        let with_ssd = 9 * racks_with_ssd;
+        all[..with_ssd].iter_mut().for_each(|own| own.storages[0].kind = StorageKind::Ssd);
+        let chosen = choose(&request, &all, 1);
+        let on_ssd = chosen.iter().filter(|own| usize::from(**own) < with_ssd).count();
+        assert_eq!((chosen.len(), on_ssd), (9, 3 * racks_with_ssd));
     }
 }
 
@@ -379,7 +418,7 @@ fn a_search_finds_as_good_a_datanode_as_a_comparison_of_all() {
         let request = Request {
             block_size: 1,
             avoid_writer: rng.random_bool(0.2),
-            is_group: rng.random_bool(0.3),
+            striping: rng.random_bool(0.3).then_some(RS_6_3),
             existing,
             excluded,
             favored,

@@ -14,7 +14,7 @@ use metafs_namespace::access::Access;
 use metafs_namespace::blocks::{LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::Mutation;
 use metafs_namespace::reply::FileEnd;
-use metafs_namespace::striping::{GroupId, Striping};
+use metafs_namespace::striping::GroupId;
 use metafs_namespace::{ErrorKind, FsError, Reply, path};
 
 use crate::call::{Call, CallResult, decode, encode};
@@ -161,12 +161,12 @@ pub(super) async fn add_block(call: &mut Call<'_>, request: &[u8]) -> CallResult
         excluded: excluded(call, &request.exclude_nodes, is_retry),
         favored: call.server.favored.resolve(datanodes, &request.favored_nodes).await,
         types: storage_policy::types_of_file(call.backend(), inode, striping).await?,
-        is_group: striping.is_some(),
+        striping,
     };
-    let pipeline = match choose_pipeline(call, &path, &placement, striping) {
+    let pipeline = match choose_pipeline(call, &path, &placement) {
         Err(_) if is_retry => {
             let excluded = excluded(call, &request.exclude_nodes, false);
-            choose_pipeline(call, &path, &placement::Request { excluded, ..placement }, striping)?
+            choose_pipeline(call, &path, &placement::Request { excluded, ..placement })?
         }
         chosen => chosen?,
     };
@@ -199,14 +199,13 @@ fn choose_pipeline(
     call: &Call<'_>,
     path: &str,
     placement: &placement::Request,
-    striping: Option<Striping>,
 ) -> Result<Vec<Target>, RpcError> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let chosen = datanodes.choose(placement, now);
-    if chosen.len() >= striping.map_or(1, |own| usize::from(own.data)) {
+    if chosen.len() >= placement.needed() {
         return Ok(chosen.iter().map(Location::target).collect());
     }
-    if let Some(striping) = striping {
+    if let Some(striping) = placement.striping {
         let policy = call.backend().applied(|view| Ok(view.ec_policy(striping.policy)?))?;
         let reason = datanodes.explain_lacking_type(placement, now);
         let message = format!(
@@ -313,7 +312,7 @@ pub(super) async fn additional_datanode(call: &mut Call<'_>, request: &[u8]) -> 
         excluded: excluded(call, &excludes, false),
         favored: Vec::new(),
         types,
-        is_group: false,
+        striping: None,
     };
     let mut block = LocatedBlockProto {
         b: blk,

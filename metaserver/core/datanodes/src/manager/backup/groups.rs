@@ -87,7 +87,6 @@ pub(super) fn load(
     let mut request = copies::placement_request(state, round, row, holders, indices.len());
     // A restored cluster may have other disks than the former one.
     request.types.fallback = Fallback::Any;
-    request.is_group = true;
     for index in group_objects::data_indices(group) {
         // An earlier load has failed.
         state.release(group.internal(index).id, |_, purpose| purpose == Purpose::Copy);

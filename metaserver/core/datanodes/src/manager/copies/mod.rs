@@ -397,7 +397,7 @@ pub(super) fn placement_request(
             existing: staying.map(|holder| holder.kind).collect(),
         },
         replicas: lacking,
-        is_group: stored.striping.is_some(),
+        striping: stored.striping,
         block_size: Group::of(stored).map_or(stored.block, |group| group.internal(0)).length,
         existing: counting().map(uuid).collect(),
         excluded: holders.iter().map(uuid).collect(),
