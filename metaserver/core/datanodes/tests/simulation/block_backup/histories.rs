@@ -7,6 +7,7 @@ use rand::seq::{IndexedRandom, IteratorRandom};
 use rand::{Rng, SeedableRng};
 
 use super::site::{Role, Site, configure};
+use super::striped_clients::is_group;
 use super::world::{Luck, World};
 use crate::clients::path;
 use crate::cluster::SERVERS;
@@ -18,17 +19,28 @@ const MAX_BLOCKS: usize = 8;
 
 #[test]
 fn no_stored_byte_is_lost_or_wrong_and_no_garbage_is_left() {
-    for_seeds(60, history);
+    for_seeds(60, |rng| history(false, rng));
 }
 
 #[test]
 fn a_restore_to_the_complete_time_has_every_byte_that_was_flushed_before_it() {
-    for_seeds(30, history_with_writers);
+    for_seeds(30, |rng| history_with_writers(false, rng));
 }
 
-fn history(rng: &mut StdRng) {
+#[test]
+fn no_stored_group_is_lost_or_wrong_and_none_is_evicted() {
+    for_seeds(4, |rng| history(true, rng));
+}
+
+#[test]
+fn a_restore_to_the_complete_time_has_every_group_that_was_committed_before_it() {
+    for_seeds(4, |rng| history_with_writers(true, rng));
+}
+
+fn history(has_groups: bool, rng: &mut StdRng) {
     let mut world = World::new([(); 2].map(|()| *[0, 10_000, 30_000].choose(rng).unwrap()));
     world.luck = Luck(Some(StdRng::from_rng(rng)));
+    world.sites[0].has_groups = has_groups;
     // The sites and the blocks of the appends that wait for a replica.
     let mut appends = Vec::new();
     for _ in 0..400 {
@@ -53,9 +65,10 @@ fn history(rng: &mut StdRng) {
     world.settle();
 }
 
-fn history_with_writers(rng: &mut StdRng) {
+fn history_with_writers(has_groups: bool, rng: &mut StdRng) {
     let mut world = World::new([(); 2].map(|()| *[0, 0, 30_000].choose(rng).unwrap()));
     (world.luck, world.has_writers) = (Luck(Some(StdRng::from_rng(rng))), true);
+    world.sites[0].has_groups = has_groups;
     for _ in 0..300 {
         for at in world.living() {
             if !shake(&mut world, at, rng) {
@@ -108,12 +121,18 @@ fn client(site: &mut Site, rng: &mut StdRng) -> Option<u64> {
     let ids = site.cluster.view().block_ids(0, usize::MAX).unwrap();
     let (replication, tier) = (rng.random_range(1..=3), *StoragePolicy::ALL.choose(rng).unwrap());
     match (rng.random_range(0..20), ids.choose(rng).copied()) {
+        (0..5 | 12, Some(id)) if is_group(id) => {}
         (0..3, id @ Some(_)) => return id,
         (3..5, Some(id)) => _ = site.truncate(path(id), id),
         (5..11, Some(id)) => site.set_policy(path(id), tier),
         (11, _) => site.set_policy("/".into(), tier),
         (12, Some(id)) => site.cluster.set_replication(id, replication),
         (13..15, Some(id)) => site.cluster.delete(id),
+        _ if site.has_groups && ids.len() < MAX_BLOCKS && rng.random() => {
+            if let Some((id, _)) = site.cluster.stream_group(rng) {
+                site.cluster.end_group(path(id), id, rng.random_bool(0.2));
+            }
+        }
         _ => {
             let running = (0..DATANODES).filter(|number| !site.cluster.datanodes[*number].is_down);
             let pipeline = running.choose_multiple(rng, replication.into());

@@ -1,6 +1,9 @@
 //! What must hold in a world at all times, and what must hold once its faults have ended.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
+use metafs_datanodes::ReplicaState;
 use metafs_namespace::block_backup::Lookup;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::settings::Service;
@@ -10,7 +13,9 @@ use metafs_namespace::{MemoryRows, View};
 use super::blocks;
 use super::site::Site;
 use super::store::Name;
+use super::striped_clients::{expected_object, parts};
 use super::world::World;
+use crate::datanode;
 use crate::faults::DATANODES;
 
 fn require(holds: bool, problem: impl FnOnce() -> String) -> Result<(), String> {
@@ -30,10 +35,14 @@ impl World {
         let (eras, Site { cluster, marked, .. }) = (self.sites[at].eras(), &mut self.sites[at]);
         for row in blocks(cluster) {
             let FileBlock { block, mark, .. } = row;
-            let replicas = cluster.datanodes.iter().filter_map(|datanode| datanode.read(block));
-            for bytes in replicas.chain([self.store.saved(&eras, &row)]) {
-                assert!(cluster.written[&block.id].starts_with(&bytes), "wrong bytes: {row:?}");
+            for part in parts(block) {
+                for bytes in cluster.datanodes.iter().filter_map(|datanode| datanode.read(part)) {
+                    assert!(cluster.written[&part.id].starts_with(&bytes), "wrong bytes: {row:?}");
+                }
             }
+            let saved = self.store.saved(&eras, &row);
+            let expected = expected_object(&cluster.written, block);
+            assert!(expected.starts_with(&saved), "wrong bytes: {row:?}");
             let valid = mark.map_or(0, |mark| mark.valid);
             if valid > block.length {
                 assert!(row.is_open(), "a mark is longer than its block: {row:?}");
@@ -67,8 +76,16 @@ impl World {
             assert!(site.is_writable(), "a drill has deleted {replica:?}");
             let cluster = &site.cluster;
             let Some(row) = cluster.stored(id).map(|stored| stored.block) else { continue };
+            if row.striping.is_some() {
+                let was_good =
+                    |own: &_| replica == datanode::replica(*own, ReplicaState::Finalized);
+                let part = parts(row.block).into_iter().find(was_good);
+                let is_kept = part.is_none_or(|part| cluster.has_part(part));
+                assert!(is_kept || cluster.promised[&id].1 > 0, "{row:?} has lost {replica:?}");
+                continue;
+            }
             let was_last = replica.generation_stamp >= row.block.generation_stamp
-                && cluster.datanodes.iter().all(|datanode| datanode.read(row.block).is_none());
+                && !cluster.is_on_disks(row.block);
             // A fault may have destroyed the other copy after the leader had seen it.
             let is_excused = cluster.promised[&id].1 > 0
                 || (self.is_unlucky(id) && self.store.checked.contains(&id));
@@ -114,10 +131,12 @@ impl World {
     /// Ends all faults, and waits until each block has exactly its replicas and no garbage is left.
     pub fn settle(&mut self) {
         for state in self.backups.iter().flat_map(|backup| &backup.states) {
-            for id in View::new(&state.rows).unwrap().block_ids(0, usize::MAX).unwrap() {
+            let view = View::new(&state.rows).unwrap();
+            for id in view.block_ids(0, usize::MAX).unwrap() {
+                let block = view.block_by_id(id).unwrap().unwrap().block.block;
                 let saved = self.saved(&state.rows, id);
                 assert!(
-                    state.written[&id].starts_with(&saved),
+                    expected_object(&state.written, block).starts_with(&saved),
                     "wrong bytes: {id} at {:?}",
                     state.at
                 );
@@ -160,7 +179,7 @@ impl World {
                 let FileBlock { block, mark, .. } = row;
                 if mark.is_some_and(|mark| mark.is_damaged)
                     && !self.store.has(&site.eras(), &row, true)
-                    && site.cluster.datanodes.iter().all(|own| own.read(block).is_none())
+                    && !site.cluster.is_on_disks(block)
                 {
                     site.cluster.delete(block.id);
                 }
@@ -190,19 +209,25 @@ impl World {
                 continue;
             }
             // The checks of all deletions have shown that only faults lose a block.
-            if !is_stored && cluster.datanodes.iter().all(|own| own.read(block).is_none()) {
+            if !is_stored && !cluster.is_on_disks(block) {
                 continue;
             }
             let wanted = match row.tier {
+                _ if row.striping.is_some() => 1,
                 StoragePolicy::Cold if is_tiering => 0,
                 StoragePolicy::Warm if is_tiering => 1,
                 _ => cluster.stored(block.id).unwrap().replication.into(),
             };
-            let good = cluster.datanodes.iter().filter(|datanode| datanode.serves(block)).count();
-            let all = cluster.holders(block.id).len();
-            require(row.is_finished() && (good, all) == (wanted, wanted), || {
-                format!("{role:?} has {good} good replicas of {all} instead of {wanted}: {row:?}")
-            })?;
+            require(row.is_finished(), || format!("{role:?} has not finished {row:?}"))?;
+            let mut used = BTreeSet::new();
+            for part in parts(block) {
+                let good = cluster.datanodes.iter().filter(|own| own.serves(part)).count();
+                let all = cluster.holders(part.id);
+                let is_apart = all.iter().all(|at| used.insert(*at));
+                require(is_apart && (good, all.len()) == (wanted, wanted), || {
+                    format!("{role:?} has {part} on {all:?}, {good} good of {wanted}: {row:?}")
+                })?;
+            }
             let is_own = is_stored && row.backed_up().is_some_and(|mark| eras.is_own(mark.era));
             require(is_own || !self.owns(site), || format!("no object: {row:?}"))?;
         }

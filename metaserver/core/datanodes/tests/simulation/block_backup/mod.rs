@@ -20,6 +20,7 @@ mod sentence;
 mod site;
 mod store;
 mod striped;
+mod striped_clients;
 mod unreadable;
 mod world;
 mod writers;

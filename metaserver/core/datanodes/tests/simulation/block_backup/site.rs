@@ -63,6 +63,8 @@ pub struct Site {
     /// The objects for which it has deleted a last replica.
     pub relied_on: BTreeSet<Name>,
     pub promises: Promises,
+    /// Whether half of its new files are striped.
+    pub has_groups: bool,
     pub rounds: Rounds,
     /// The pins that its last heartbeat has written.
     pub pins: Vec<ObjectPin>,
@@ -102,6 +104,7 @@ impl Site {
             marked: BTreeMap::new(),
             relied_on: BTreeSet::new(),
             promises: Promises::default(),
+            has_groups: false,
             rounds: Rounds::default(),
             pins: Vec::new(),
         }

@@ -118,6 +118,7 @@ impl World {
         cluster.written = state.written.clone();
         cluster.promised = state.written.keys().map(|id| (*id, (0, 0))).collect();
         (site.trusts_from, site.promises) = (state.trusts_from, state.promises.inherited());
+        site.has_groups = self.sites[0].has_groups;
         self.sites.push(site);
         self.sites.len() - 1
     }

@@ -19,6 +19,7 @@ use rand::seq::{IndexedRandom, IteratorRandom};
 use super::blocks;
 use super::site::Site;
 use super::store::Store;
+use super::striped_clients::expected_object;
 use crate::clients::{holder, path};
 use crate::cluster::Cluster;
 use crate::datanode::replica;
@@ -87,10 +88,6 @@ impl Cluster {
         look_up(&self.rows, path).unwrap().last.map(|(_, row)| row)
     }
 
-    fn has_replica(&self, block: Block) -> bool {
-        self.datanodes.iter().any(|datanode| datanode.read(block).is_some())
-    }
-
     /// Chooses other bytes for a block from `length` on.
     fn change_future(&mut self, id: u64, length: usize, rng: &mut StdRng) {
         let mut future = vec![0_u8; FUTURE_BYTES];
@@ -118,11 +115,13 @@ impl Site {
         let chosen = files.iter().choose(rng).map(|(path, file)| (path.clone(), file.clone()));
         let creates = files.len() < MAX_FILES && rng.random_bool(0.2);
         let Some((path, file)) = chosen.filter(|_| !creates) else {
-            self.create(rng);
+            self.create_any(rng);
             return;
         };
         let has_writer = !file.pipeline.is_empty();
+        let is_striped = self.has_groups && self.group_at(&path).is_some();
         match rng.random_range(0..40) {
+            0..22 if is_striped => {}
             0..22 if has_writer => _ = self.flush(&path, rng),
             22..25 if has_writer => self.close(&path, rng),
             25..27 if has_writer => self.crash(&path, rng),
@@ -139,6 +138,26 @@ impl Site {
 
     fn file(&mut self, path: &str) -> &mut File {
         self.promises.files.get_mut(path).unwrap()
+    }
+
+    fn group_at(&self, path: &str) -> Option<u64> {
+        self.cluster.row_at(path).filter(|row| row.striping.is_some()).map(|row| row.block.id)
+    }
+
+    /// Like [`Self::create`], but the file may be striped.
+    fn create_any(&mut self, rng: &mut StdRng) -> Option<String> {
+        if !self.has_groups || rng.random() {
+            return self.create(rng);
+        }
+        let (id, pipeline) = self.cluster.stream_group(rng)?;
+        self.promises.files.insert(path(id), File { is_open: true, pipeline, ..File::default() });
+        Some(path(id))
+    }
+
+    fn end_group(&mut self, path: &str, id: u64, crashes: bool) {
+        self.cluster.end_group(path.into(), id, crashes);
+        self.file(path).pipeline.clear();
+        self.observe_open_files();
     }
 
     /// Creates a file that stays open, and returns its path.
@@ -232,6 +251,9 @@ impl Site {
     }
 
     fn close(&mut self, path: &str, rng: &mut StdRng) {
+        if let Some(id) = self.group_at(path) {
+            return self.end_group(path, id, false);
+        }
         let Some(block) = self.flush(path, rng) else { return };
         let File { flushed, pipeline, .. } = self.file(path).clone();
         for number in pipeline {
@@ -247,6 +269,9 @@ impl Site {
     /// Takes a file from its writer. HBase writes to each DataNode itself, so its last packet may
     /// have reached only one. That one shows the packet, and the recovery cuts it off.
     fn crash(&mut self, path: &str, rng: &mut StdRng) {
+        if let Some(id) = self.group_at(path) {
+            return self.end_group(path, id, true);
+        }
         let block = self.cluster.row_at(path).unwrap().block;
         if let Some(&first) = self.connected(path, block).first()
             && rng.random_bool(0.5)
@@ -281,7 +306,7 @@ impl Site {
 
     /// Puts a new file in the place of another, as a compaction does.
     pub fn replace(&mut self, path: &str, rng: &mut StdRng) {
-        let Some(src) = self.create(rng) else { return };
+        let Some(src) = self.create_any(rng) else { return };
         self.close(&src, rng);
         let file = self.promises.files.remove(&src).unwrap();
         let rename = Mutation::Rename { src, dst: path.into(), mode: RenameMode::Overwrite };
@@ -330,13 +355,13 @@ impl Site {
         for (path, file) in self.promises.files.iter_mut().filter(|(_, file)| file.is_open) {
             match self.cluster.row_at(path) {
                 Some(row) if row.is_being_written() => {
-                    if !self.cluster.has_replica(row.block) {
+                    if !self.cluster.is_on_disks(row.block) {
                         file.flushed.truncate(file.recorded);
                     }
                 }
                 closed => {
                     let content = closed.map_or_else(Bytes::new, |FileBlock { block, .. }| {
-                        self.cluster.written[&block.id].slice(..block.length as usize)
+                        expected_object(&self.cluster.written, block).slice(..block.length as usize)
                     });
                     assert!(content.starts_with(&file.flushed), "a recovery has cut {path}");
                     *file = File::closed(content);
@@ -350,7 +375,7 @@ impl Site {
         let (eras, mut lost) = (self.eras(), blocks(&self.cluster));
         lost.retain(|row| {
             row.copy_of().is_none()
-                && !self.cluster.has_replica(row.block)
+                && !self.cluster.is_on_disks(row.block)
                 && (row.is_open() || !store.has(&eras, row, true))
         });
         if lost.is_empty() {
