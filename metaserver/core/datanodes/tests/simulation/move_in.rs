@@ -10,6 +10,7 @@ use metafs_types::striping::GroupId;
 
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::datanode::replica;
+use crate::groups::model::with_group;
 use crate::restores::{restore, set_mode};
 
 /// Replaces the servers by new ones that have imported `image`, beside sealed NameNodes.
@@ -19,6 +20,25 @@ fn follow(cluster: &mut Cluster, mut image: MemoryRows) {
     let (name_node, seal) = ("nn".into(), Seal::Directories { txid: 1 });
     let seal = MoveOp::Seal { name_node, seal, configured: Default::default() };
     cluster.apply(Op::MoveIn(seal)).unwrap();
+}
+
+/// Follows an HDFS whose last group has this number, and returns its last generation stamp.
+fn follow_groups(cluster: &mut Cluster, number: u64) -> u64 {
+    let (mut image, mut pool) =
+        (cluster.rows.clone(), cluster.view().block_pool().unwrap().unwrap());
+    pool.count_hdfs_group(number);
+    image.rows.insert(keys::BLOCK_POOL_KEY.into(), keys::encode(&pool).unwrap());
+    follow(cluster, image);
+    pool.last_generation_stamp
+}
+
+/// Gives DataNode 0 replicas with these ids and generation stamps. No file has them.
+fn leave_behind(cluster: &mut Cluster, versions: &[(u64, u64)]) {
+    for &(id, generation_stamp) in versions {
+        let block = Block { id, generation_stamp, length: 1 };
+        cluster.datanodes[0].store(replica(block, ReplicaState::Finalized));
+        cluster.promised.insert(id, (0, 0));
+    }
 }
 
 /// Replaces the row of a block by that of an image, which has no pipeline.
@@ -84,6 +104,19 @@ fn unreported_and_newer_blocks_prevent_the_takeover() {
 }
 
 #[test]
+fn a_leftover_with_a_random_negative_id_prevents_nothing_and_stays() {
+    let mut cluster = Cluster::new(1);
+    let (stamp, id) = (follow_groups(&mut cluster, 7), GroupId::numbered(1 << 55).get());
+    leave_behind(&mut cluster, &[(id, stamp)]);
+    cluster.run(20);
+    assert_eq!(obstacles(&cluster), []);
+    take_over(&mut cluster);
+    cluster.apply(Op::MoveIn(MoveOp::Finalize)).unwrap();
+    cluster.run(20);
+    assert_eq!((cluster.known().is_namespace_behind(), cluster.commands), (false, 0));
+}
+
+#[test]
 fn a_long_check_of_blocks_is_an_obstacle_until_its_end() {
     let mut cluster = Cluster::new(1);
     cluster.write(1, &[0], false);
@@ -131,23 +164,35 @@ fn deleted_blocks_of_hdfs_stay_until_the_move_is_finalized_even_after_a_restore(
     }
 }
 
+#[test]
+fn groups_of_hdfs_are_held_and_those_of_missing_edits_outlast_the_move() {
+    for is_reported in [false, true] {
+        let (mut cluster, _) = with_group(5);
+        let stamp = follow_groups(&mut cluster, 7);
+        let [removed, missed] = [7, 8].map(|own| GroupId::numbered(own).get());
+        leave_behind(&mut cluster, &[(removed, stamp), (missed, stamp + 1)]);
+        cluster.datanodes[0].is_down = !is_reported;
+        cluster.run(20);
+        let facts = cluster.known().takeover_facts(&cluster.view(), cluster.now).unwrap();
+        cluster.apply(Op::MoveIn(MoveOp::TakeOver { reported: facts.reported })).unwrap();
+        cluster.datanodes[0].is_down = false;
+        cluster.run(20);
+        assert_eq!((cluster.status().orphaned, held(&cluster).0), (is_reported.into(), 1));
+        cluster.apply(Op::MoveIn(MoveOp::Finalize)).unwrap();
+        cluster.run(20);
+        assert_eq!([removed, missed].map(|id| cluster.holders(id).len()), [0, 1]);
+    }
+}
+
 /// After a way back, HDFS counts its groups and its other blocks from the same number.
 #[test]
 fn blocks_of_missing_edits_become_orphans_if_the_other_counter_of_hdfs_has_passed_them() {
     let mut cluster = Cluster::new(1);
-    let mut pool = cluster.view().block_pool().unwrap().unwrap();
-    let (number, stamp) = (pool.last_block + 10, pool.last_generation_stamp);
-    pool.count_hdfs_group(number);
-    let mut image = cluster.rows.clone();
-    image.rows.insert(keys::BLOCK_POOL_KEY.into(), keys::encode(&pool).unwrap());
-    follow(&mut cluster, image);
+    let number = cluster.view().block_pool().unwrap().unwrap().last_block + 10;
+    let stamp = follow_groups(&mut cluster, number);
     take_over(&mut cluster);
     let [removed, missed] = [number - 1, number].map(|own| GroupId::numbered(own).get());
-    for (id, generation_stamp) in [(removed, stamp), (missed, stamp + 1), (number, stamp + 2)] {
-        let block = Block { id, generation_stamp, length: 1 };
-        cluster.datanodes[0].store(replica(block, ReplicaState::Finalized));
-        cluster.promised.insert(id, (0, 0));
-    }
+    leave_behind(&mut cluster, &[(removed, stamp), (missed, stamp + 1), (number, stamp + 2)]);
     let own = cluster.write(1, &[0], false);
     cluster.delete(own);
     cluster.run(20);

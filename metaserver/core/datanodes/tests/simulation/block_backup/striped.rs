@@ -45,6 +45,14 @@ fn damage(cluster: &mut Cluster, id: u64, datanode: usize) {
 }
 
 #[test]
+fn a_shorter_group_does_not_get_the_beginning_of_an_object() {
+    let (cluster, store, id) = with_object();
+    let (eras, row) = (cluster.view().eras().unwrap(), cluster.stored(id).unwrap().block);
+    assert_eq!(store.saved(&eras, &row).len() as u64, FULL);
+    assert_eq!(store.saved(&eras, &row.part(STRIPING.stripe())).len(), 0);
+}
+
+#[test]
 fn restored_groups_stay_in_the_store_until_the_datanodes_suffice() {
     let (mut cluster, mut store, id) = with_object();
     let short = cluster.write_group(1500, &ALL);
