@@ -1,7 +1,7 @@
 //! Tests the phases of a move from HDFS, and what prevents the takeover.
 
 use metafs_namespace::block_ids::Counters;
-use metafs_namespace::blocks::{Block, BlockPool, FileBlock};
+use metafs_namespace::blocks::{Block, BlockPool, FileBlock, LAST_RESERVED_BLOCK};
 use metafs_namespace::command::{BlockOp, RestoreAction};
 use metafs_namespace::move_in::{Accepted, Facts, MoveIn, MoveOp, Obstacle, Phase, Seal};
 use metafs_namespace::settings::{OnRecovered, TablestoreMode};
@@ -184,6 +184,21 @@ fn the_takeover_works_once_and_holds_the_blocks_of_hdfs_until_the_end() {
         fs.apply(Op::MoveIn(MoveOp::Finalize)).unwrap();
         take_over(&mut fs).unwrap();
         assert_eq!((record(&fs).phase, pool(&fs).holds(last)), (Phase::Finalized, false));
+    }
+}
+
+#[test]
+fn a_takeover_despite_newer_blocks_keeps_the_groups_of_missing_edits_as_orphans() {
+    for lead in [0, 1] {
+        let mut fs = with_a_file();
+        fs.apply(Op::RaiseFormat(Format::V6)).unwrap();
+        let policies = keys::encode(&fs.view().ec_policies().unwrap()).unwrap();
+        fs.rows.rows.insert(keys::EC_POLICIES_KEY.into(), policies);
+        seal_all(&mut fs);
+        let reported = Counters { block: 0, stamp: pool(&fs).last_generation_stamp + lead };
+        fs.apply(Op::MoveIn(MoveOp::TakeOver { reported })).unwrap();
+        fs.apply(Op::MoveIn(MoveOp::Finalize)).unwrap();
+        assert_eq!(pool(&fs).gaps.contains(&(1..=LAST_RESERVED_BLOCK)), lead > 0);
     }
 }
 
