@@ -91,7 +91,8 @@ impl State {
                 .iter()
                 .all(|own| !own.board.absent.contains(id) && !own.board.archived.contains(id))
         };
-        holders.iter().any(is_unchanged)
+        !deletion.awaits_row
+            && holders.iter().any(is_unchanged)
             && (!keep.is_empty() || has_object())
             && keep.iter().all(|(block, storage)| {
                 let mut same = holders.iter().filter(|holder| holder.replica.block == block.id);

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Counters;
+use metafs_namespace::blocks::given_up::GivenUp;
 use metafs_namespace::blocks::{FileBlock, Target};
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
@@ -111,8 +112,17 @@ impl State {
             replica,
             standing: datanode.standing(now),
             is_deleting: datanode.orders.is_deleting(&replica),
+            is_given_up: self.is_inherited(id, &datanode.registration.uuid),
             is_moved: datanode.moved.contains(id),
             lot: xxh3_64_with_seed(&id.to_be_bytes(), datanode.seed),
+        })
+    }
+
+    /// Whether a former leader may have told a DataNode to delete its replica of a block.
+    pub fn is_inherited(&self, block: u64, uuid: &str) -> bool {
+        self.leadership.iter().any(|own| {
+            let from_block = own.inherited.range(GivenUp { block, datanode: String::new() }..);
+            from_block.take_while(|own| own.block == block).any(|own| own.datanode == uuid)
         })
     }
 

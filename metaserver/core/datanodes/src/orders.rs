@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::given_up::GivenUp;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::{Redundancy, RestoredBlocks};
 use parking_lot::Mutex;
@@ -40,6 +41,10 @@ pub(crate) struct Leadership {
     pub missing_recent: BlockSet,
     /// See [`crate::Datanodes::request_close`].
     pub close_requests: BlockSet,
+    /// The replicas that former leaders may have told DataNodes to delete.
+    pub inherited: BTreeSet<GivenUp>,
+    /// The orders with [`Deletion::awaits_row`] that the manager has given in this step.
+    pub newly_given_up: Vec<GivenUp>,
     pub board: JobBoard,
     pub status: Option<BlocksStatus>,
     /// See [`crate::BlockLoad`], also for the next field.
@@ -119,5 +124,7 @@ pub(crate) struct Deletion {
     pub since: Instant,
     /// It waits for a heartbeat.
     pub is_due: bool,
+    /// It is not sent until the next leader would know of it; see [`GivenUp`].
+    pub awaits_row: bool,
     pub times_sent: u64,
 }

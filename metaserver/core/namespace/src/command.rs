@@ -17,6 +17,7 @@ use crate::backup::admission::Admission;
 use crate::backup::{BackupTotals, UploadProgress};
 use crate::block_backup::BlockBackupOp;
 use crate::blocks::block_ids::Counters;
+use crate::blocks::given_up::GivenUp;
 use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
 use crate::differences::SurveyStep;
@@ -189,6 +190,8 @@ pub enum BlockOp {
     FenceCopies(Block),
     /// See [`DatanodeSettings::relist`].
     SetListed(Box<Listed>),
+    /// Adds (true) or removes the rows of these replicas.
+    SetGivenUp(Vec<(GivenUp, bool)>),
 }
 
 impl Op {

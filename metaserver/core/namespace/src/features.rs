@@ -183,5 +183,8 @@ pub const MOVE_OUT: Feature = Feature { format: Format::V5, name: "The way back 
 /// [`crate::inode::OpenFile::host`], and the fields of mutations and edits that set it.
 pub const WRITER_HOST: Feature = Feature { format: Format::V6, name: "The host of a writer" };
 
+/// The rows of [`crate::blocks::given_up`].
+pub const GIVEN_UP: Feature = Feature { format: Format::V6, name: "Recording surplus replicas" };
+
 /// Striped files, their groups, and the policies that choose them.
 pub const ERASURE_CODING: Feature = Feature { format: Format::V6, name: "Erasure coding" };

@@ -19,11 +19,11 @@ use crate::erasure_coding::{EcPolicy, PolicyTable, StoredScheme};
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    COMPLETE_TIME, DIFFERENCES, ERASURE_CODING, FULL_CHARGES, GIVE_UP_BLOCK, HDFS_DATANODES,
-    HOST_FILES, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT, OPEN_FILES_INTERVAL,
-    ORDERED_DELETION, PIECES, POLICIES, RESERVED_SPACE, ROLLING_UPGRADE, RUNNING_TIME,
-    SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE,
-    UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST, ZONES,
+    COMPLETE_TIME, DIFFERENCES, ERASURE_CODING, FULL_CHARGES, GIVE_UP_BLOCK, GIVEN_UP,
+    HDFS_DATANODES, HOST_FILES, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT,
+    OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, POLICIES, RESERVED_SPACE, ROLLING_UPGRADE,
+    RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS,
+    TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST, ZONES,
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode, OpenFile, Striped};
@@ -213,6 +213,7 @@ macro_rules! with_content {
                 | BlockOp::ForgetLosses(_)
                 | BlockOp::FenceCopies(_)
                 | BlockOp::SetListed(_)
+                | BlockOp::SetGivenUp(_)
                 | BlockOp::Backup(_)
                 | BlockOp::Jump
                 | BlockOp::SkipPast(_),
@@ -246,6 +247,7 @@ impl Form for Op {
             }
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::SetListed(_)) => Some(HOST_FILES),
+            Op::Blocks(BlockOp::SetGivenUp(_)) => Some(GIVEN_UP),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Blocks(BlockOp::AcceptLosses(_) | BlockOp::ForgetLosses(_)) => Some(LOSSES),
             Op::Blocks(BlockOp::FenceCopies(_)) => Some(PIECES),

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::given_up::GivenUp;
 use metafs_types::striping::row_id;
 
 use crate::Replica;
@@ -22,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 ///
 /// Even a full report does not show that a command was lost: DataNodes list a replica until their
 /// disk gets round to it.
-const FORGET_AFTER: Duration = Duration::from_secs(300);
+pub(super) const FORGET_AFTER: Duration = Duration::from_secs(300);
 
 /// Orders the deletion of a replica. Returns false if its DataNode is too busy.
 pub(super) fn order(
@@ -47,9 +48,15 @@ pub(super) fn order_beside(
     };
     let replica = holder.replica;
     tracing::debug!(?holder, ?keep, "ordering the deletion of a replica");
-    orders
-        .deletions
-        .insert(replica.block, Deletion { replica, keep, since: now, is_due: true, times_sent: 0 });
+    let awaits_row = keep.as_ref().is_some_and(|others| !others.is_empty());
+    let deletion = Deletion { replica, keep, since: now, is_due: true, awaits_row, times_sent: 0 };
+    orders.deletions.insert(replica.block, deletion);
+    if awaits_row {
+        let given_up = GivenUp { block: replica.block, datanode: state.uuid(holder).into() };
+        if let Some(leadership) = &mut state.leadership {
+            leadership.newly_given_up.push(given_up);
+        }
+    }
     true
 }
 

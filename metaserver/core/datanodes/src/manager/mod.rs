@@ -14,6 +14,7 @@ mod copies;
 mod deletions;
 mod first_reports;
 mod forecast;
+mod given_up;
 mod groups;
 mod held;
 mod losses;
@@ -46,6 +47,7 @@ use census::{Census, Sieve};
 use copies::Copies;
 use first_reports::FirstReports;
 use forecast::Forecast;
+use given_up::Ledger;
 use held::Held;
 use recheck::Recheck;
 use recoveries::Recoveries;
@@ -126,6 +128,7 @@ pub struct Manager {
     backup: backup::Backup,
     copies: Copies,
     first_reports: FirstReports,
+    ledger: Ledger,
     recoveries: Recoveries,
     removals: Removals,
     reserves: Reserves,
@@ -185,6 +188,7 @@ impl Manager {
             backup: backup::Backup::default(),
             copies: Copies::new(term),
             first_reports: FirstReports::default(),
+            ledger: Ledger::default(),
             recoveries: Recoveries::default(),
             removals: Removals::default(),
             reserves: Reserves::default(),
@@ -220,6 +224,7 @@ impl Manager {
         let (Some(pool), Some(settings)) = (view.block_pool()?, view.settings()) else {
             return Ok(Outcome::default());
         };
+        self.ledger.inherit(&self.datanodes, view, now)?;
         let jumps = view.jumps()?;
         // Most of these were only newer than the view of the last step.
         let overtaken = |id: &u64, stamp: &mut u64| !rules::is_future(&pool, &jumps, *id, *stamp);
@@ -290,6 +295,9 @@ impl Manager {
         let mut proposals = self.recoveries.take_proposals();
         proposals.extend(self.backup.take_proposals());
         proposals.extend(self.take_returned());
+        if round.may_command {
+            proposals.extend(self.ledger.advance(&self.datanodes, view)?);
+        }
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
     }
 
@@ -434,6 +442,7 @@ impl Manager {
         round: &Round,
     ) -> Result<(), RowsError> {
         let mut ids = deletions::expire(&mut self.datanodes.state.write(), round.now);
+        self.ledger.review(&self.datanodes, round.now);
         ids.extend(self.copies.expire(&mut self.datanodes.state.write(), round.now));
         ids.extend(self.first_reports.expire(round.now));
         ids.extend(self.recoveries.waiting());

@@ -43,12 +43,14 @@ pub(crate) struct Holder {
     pub standing: Standing,
     /// The leader has ordered the deletion of this replica.
     pub is_deleting: bool,
+    /// A former leader may have ordered that.
+    pub is_given_up: bool,
     /// The Balancer or the Mover has moved this replica to another DataNode.
     pub is_moved: bool,
     /// Of equal replicas, those with the lowest lots are deleted.
     ///
-    /// All servers draw the same lot. So a new leader does not delete what its predecessor has
-    /// kept, even if a slow DataNode still reports the replica that it is about to delete.
+    /// All servers draw the same lot. So a new leader usually repeats the choice of its predecessor
+    /// even without a record of it: before format 6, and after a restore.
     pub lot: u64,
 }
 
@@ -111,7 +113,10 @@ impl Holder {
 
     /// Whether other replicas may be given up because of this one.
     pub fn is_safe(&self, block: &Block) -> bool {
-        self.is_good(block) && self.standing.is_verified && !self.standing.is_stale
+        self.is_good(block)
+            && !self.is_given_up
+            && self.standing.is_verified
+            && !self.standing.is_stale
     }
 
     /// Whether the replica can be copied. One whose deletion was ordered may have become the last.
@@ -361,8 +366,9 @@ fn surplus_by<'a>(
     while is_known && keep.len() > replication {
         delete.push(keep.remove(choose(&keep)));
     }
-    let mut is_postponed = counting().count() - delete.len() > replication;
     let has_enough = keep.len() >= replication;
+    delete.extend(counting().filter(|h| has_enough && h.is_given_up && !h.standing.is_stale));
+    let mut is_postponed = counting().count() - delete.len() > replication;
     if keep.is_empty() {
         keep.extend(holders.iter().filter(|holder| holder.is_safe(block)));
     }

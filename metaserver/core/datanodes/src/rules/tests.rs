@@ -24,6 +24,7 @@ fn holders(racks: &str) -> Vec<Holder> {
             is_verified: true,
         },
         is_deleting: false,
+        is_given_up: false,
         is_moved: false,
         lot: number.into(),
     };

@@ -227,10 +227,15 @@ impl Cluster {
         let progress = Progress { applied, backed_up: self.backup.as_ref().map(|(_, at)| *at) };
         let outcome = manager.step(&view, changes, progress, self.now).unwrap();
         if number == self.leader {
+            let gives_up = outcome.proposals.iter().any(|op| matches!(op, BlockOp::SetGivenUp(_)));
             for op in outcome.proposals {
                 if let Err(error) = self.apply(Op::Blocks(op)) {
                     assert_eq!(error.kind, ErrorKind::SafeMode, "{error}");
                 }
+            }
+            // A server takes the step that releases these deletions without a pause.
+            if gives_up {
+                self.step(number);
             }
         }
     }

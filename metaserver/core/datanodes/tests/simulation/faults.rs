@@ -110,8 +110,6 @@ pub fn fault(cluster: &mut Cluster, number: usize, server: usize, rng: &mut StdR
         }
         108..130 if server != cluster.leader => cluster.servers[server].manager = None,
         130..145 if cluster.backup.is_some() => cluster.back_up(),
-        // With slow disks, leaders must agree on the excess replicas. These changes prevent that.
-        145.. if cluster.has_slow_disks => {}
         145..175 => {
             let leaving = [Service::Decommission, Service::Maintenance].get(rng.random_range(0..7));
             cluster.configure(number, |host| host.service = leaving.copied().unwrap_or_default());

@@ -9,6 +9,7 @@ mod cluster;
 mod datanode;
 mod deleted;
 mod faults;
+mod given_up;
 mod groups;
 mod move_in;
 mod move_out;

@@ -134,6 +134,8 @@ kinds! {
         CUT_BACK_PREFIX = b"\x00cut", Backup(decode::marked_id), since CUT_BACK;
         /// Key of [`crate::settings::DatanodeSettings`].
         DATANODES_KEY = b"\x00datanodes", Cluster;
+        /// Prefix of the keys of [`crate::blocks::given_up::GivenUp`].
+        GIVEN_UP_PREFIX = b"\x00givenup", Cluster;
         /// Key of a row that exists while an administrator has turned safe mode on.
         SAFE_MODE_KEY = b"\x00safemode", Cluster;
         /// Prefix of the keys of the marks of directories; see [`crate::differences`].

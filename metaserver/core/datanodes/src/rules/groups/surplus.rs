@@ -30,8 +30,8 @@ fn least_useful(
 impl Group {
     /// Chooses the replicas to delete of a group whose length is final. All have the same index.
     ///
-    /// The choice among doubles depends on the other indices. With one index at a time, and only
-    /// while the group has a spare, two leaders that choose differently cannot make it unreadable.
+    /// The choice among doubles depends on the other indices. A restored cluster does not know the
+    /// choices of the lost one, so doubles go one index at a time, and only while there is a spare.
     ///
     /// `needs_room`: the group needs another DataNode, and all that could serve have a block of it.
     pub fn surplus<'a>(

@@ -15,6 +15,7 @@ use crate::faults::{disturb, for_seeds, heal};
 fn no_needed_internal_block_is_deleted_and_all_groups_heal() {
     for_seeds(4, |rng| {
         let mut cluster = Cluster::new(rng.random_range(5..9));
+        cluster.has_slow_disks = rng.random();
         disturb(&mut cluster, client, rng);
         heal(&mut cluster);
         check_health(&cluster);

@@ -56,6 +56,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             BlockOp::SetListed(listed) => {
                 self.change_datanodes(|stored| stored.relist((**listed).clone()))
             }
+            BlockOp::SetGivenUp(changes) => {
+                self.set_given_up(changes)?;
+                Ok(Reply::Done)
+            }
             BlockOp::SetSafeMode(is_on) => {
                 self.overlay.set_raw(keys::SAFE_MODE_KEY, is_on.then_some(keys::PRESENT))?;
                 Ok(Reply::Done)

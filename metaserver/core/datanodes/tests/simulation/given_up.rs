@@ -1,0 +1,91 @@
+//! A new leader does not rely on a replica that a slow disk is about to delete.
+
+use metafs_namespace::Format;
+use metafs_namespace::settings::Service;
+
+use crate::cluster::{Cluster, SERVERS};
+use crate::groups::model::FULL;
+
+/// The DataNodes that have the same block.
+const PAIR: [usize; 2] = [0, 5];
+
+/// Copies a block, and lets only the leader know which replica the Balancer wants to be deleted.
+fn moved_from(source: usize, is_striped: bool, format: Format) -> (Cluster, u64) {
+    let mut cluster = Cluster::with_format(6, format);
+    let id = match is_striped {
+        true => cluster.write_group(FULL, &[0, 1, 2, 3, 4]),
+        false => cluster.write(1, &[0], false),
+    };
+    cluster.run(3);
+    let replica = cluster.datanodes[0].disk[&id];
+    cluster.datanodes[5].store(replica);
+    cluster.report(5, cluster.leader);
+    cluster.known().mark_moved(&cluster.datanodes[source].uuid, id, cluster.now);
+    cluster.has_slow_disks = true;
+    (cluster, id)
+}
+
+/// Lets time pass in which no DataNode carries out a command.
+fn stall(cluster: &mut Cluster, seconds: u32) {
+    for _ in 0..seconds {
+        cluster.now += std::time::Duration::from_secs(1);
+        for server in 0..SERVERS {
+            for datanode in 0..cluster.datanodes.len() {
+                cluster.heartbeat(datanode, server, true);
+                cluster.report(datanode, server);
+            }
+            cluster.step(server);
+        }
+    }
+}
+
+fn is_told_to_delete(cluster: &Cluster, datanode: usize) -> bool {
+    cluster.datanodes[datanode].queue.iter().any(|commands| !commands.delete.is_empty())
+}
+
+#[test]
+fn later_leaders_delete_the_same_replica() {
+    for (is_striped, source) in [false, true].into_iter().flat_map(|own| PAIR.map(|at| (own, at))) {
+        let (mut cluster, id) = moved_from(source, is_striped, Format::NEWEST);
+        stall(&mut cluster, 10);
+        assert!(is_told_to_delete(&cluster, source));
+        for leader in [1, 2] {
+            cluster.elect(leader);
+            stall(&mut cluster, 10);
+            assert_eq!(cluster.status().pending_deletions, 1);
+        }
+        cluster.run(5);
+        assert_eq!(cluster.holders(id), [5 - source]);
+        assert_eq!(cluster.view().given_up().unwrap(), []);
+    }
+}
+
+#[test]
+fn a_leader_that_cannot_record_a_deletion_does_not_send_it() {
+    let (mut cluster, _) = moved_from(0, true, Format::NEWEST);
+    cluster.elect(1);
+    cluster.absent = Some(1);
+    stall(&mut cluster, 10);
+    assert_eq!(cluster.servers[0].known.blocks_status().unwrap().pending_deletions, 1);
+    assert!(!is_told_to_delete(&cluster, 0));
+}
+
+#[test]
+fn a_needed_replica_counts_again_if_the_command_was_lost() {
+    let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
+    stall(&mut cluster, 10);
+    cluster.datanodes[0].queue.clear();
+    cluster.configure(5, |host| host.service = Service::Decommission);
+    cluster.elect(1);
+    cluster.run(290);
+    assert_eq!(cluster.view().given_up().unwrap().len(), 1);
+    cluster.run(20);
+    assert_eq!((cluster.view().given_up().unwrap(), cluster.holders(id)), (vec![], PAIR.into()));
+}
+
+#[test]
+fn an_older_format_deletes_without_a_record() {
+    let (mut cluster, id) = moved_from(0, false, Format::V5);
+    cluster.run(10);
+    assert_eq!(cluster.holders(id), [5]);
+}
