@@ -269,13 +269,18 @@ impl Manager {
             self.advance_census(view, &round)?;
         }
         let mut ids = self.urgent.take(STEP);
-        ids.extend(self.lost.take(STEP));
+        let lost = self.lost.take(STEP);
+        ids.extend(&lost);
         ids.extend(self.backlog.take(STEP));
         if !round.awaits_reports {
             ids.extend(self.write_offs.advance(view, &self.findings.missing, now)?);
         }
         self.check_all(view, &ids, &round, false)?;
-        if now >= self.last_tick + TICK {
+        self.copies.hurry(&lost);
+        // Only after the check of all lost blocks is it known which are the most urgent.
+        let knows_loss =
+            !lost.is_empty() && self.lost.blocks.is_empty() && !self.topology.is_searching();
+        if knows_loss || now >= self.last_tick + TICK {
             self.last_tick = now;
             self.tick(view, &round)?;
         }

@@ -134,6 +134,11 @@ impl Copies {
         self.pending.len() as u64
     }
 
+    /// Lets these blocks have the next turn, because no report will bring their lost replicas.
+    pub fn hurry(&mut self, lost: &[u64]) {
+        lost.iter().for_each(|id| _ = self.fresh.remove(*id));
+    }
+
     /// Takes the blocks whose turn it is.
     pub fn next_in_line(&mut self, limit: usize) -> Vec<u64> {
         let (fresh, mut ids) = (std::mem::take(&mut self.fresh), Vec::new());

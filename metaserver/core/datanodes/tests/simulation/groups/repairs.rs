@@ -17,7 +17,12 @@ fn one_order_rebuilds_each_lost_index_on_one_target() {
     [1, 4].into_iter().for_each(|at| cluster.datanodes[at].kill());
     cluster.run(DEAD_AFTER - 1);
     assert_eq!(cluster.commands, 0);
-    cluster.run(6);
+    assert!((0..3).any(|_| {
+        cluster.run(1);
+        counts(&cluster).under_replicated == 1
+    }));
+    assert_eq!(cluster.status().pending_copies, 1, "the step that finds a loss orders its repair");
+    cluster.run(5);
     assert_eq!((cluster.places(id).map(|own| own.len()), cluster.commands), ([1; 5], 1));
     assert!(cluster.datanodes.iter().all(|own| own.disk.len() <= 1));
     assert_eq!((counts(&cluster), cluster.status().pending_copies), (GroupCounts::default(), 0));
