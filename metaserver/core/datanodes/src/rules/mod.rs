@@ -174,9 +174,9 @@ pub(crate) fn origin(pool: &BlockPool, jumps: &[Jump], id: u64, holders: &[Holde
         _ if is_future(pool, jumps, id, 0) => Origin::Foreign,
         _ if is_hdfs_group(id) && number > pool.last_hdfs_group => Origin::Foreign,
         _ if pool.has_merged_counters() && holders.iter().any(has_skipped_stamp) => Origin::Gap,
-        _ if pool.holds(id) => Origin::Held,
         _ if pool.gaps.iter().any(|gap| gap.contains(&number)) => Origin::Gap,
         _ if jump_over(jumps, number, |counters| counters.block).is_some() => Origin::Gap,
+        _ if pool.holds(id) => Origin::Held,
         _ => Origin::Own,
     }
 }
