@@ -592,8 +592,14 @@ impl State {
 
     /// Returns the storage with a number, and its DataNode. `None`: it is gone.
     pub fn storage(&self, number: StorageNumber) -> Option<(&Datanode, &Storage)> {
-        let datanode = self.datanodes.at(self.numbers.storage(number)?.index)?;
+        let datanode = self.last_owner(number)?;
         Some((datanode, datanode.storages.with_number(number)?))
+    }
+
+    /// The only DataNode that can have the storage with this number.
+    #[inline]
+    pub fn last_owner(&self, number: StorageNumber) -> Option<&Datanode> {
+        self.datanodes.at(self.numbers.storage(number)?.index)
     }
 
     pub fn storage_id(&self, number: StorageNumber) -> &str {

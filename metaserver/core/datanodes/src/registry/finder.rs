@@ -16,6 +16,8 @@ use crate::state::State;
 use crate::storages::Storage;
 use crate::{DatanodeInfo, Distance, Replica, ReplicaState, StorageKind, Version};
 
+type ByIndex<T> = SmallVec<[T; MAX_WIDTH as usize]>;
+
 /// Where a good replica is.
 pub struct EncodedLocation<'a> {
     /// The result of [`ReplicaFinder::encode`].
@@ -78,11 +80,18 @@ impl ReplicaFinder<'_> {
         let version = Version { block: *block, striping: Some(striping) };
         let Some(group) = version.group() else { return false };
         let state = self.datanodes.state.read();
-        let mut locations = SmallVec::<[EncodedLocation<'_>; MAX_WIDTH as usize]>::new();
-        for (number, replica) in state.group_replicas(group.id) {
+        // Among thousands of DataNodes, each of these lookups misses the CPU's caches. In short loops
+        // of their own, it waits for those of all replicas at once.
+        let replicas = ByIndex::from_iter(state.group_replicas(group.id));
+        let datanodes = ByIndex::from_iter(replicas.iter().map(|(at, _)| state.last_owner(*at)));
+        let storages = ByIndex::from_iter(replicas.iter().zip(&datanodes).map(|((at, _), own)| {
+            own.and_then(|datanode| Some((datanode, datanode.storages.with_number(*at)?)))
+        }));
+        let mut locations = ByIndex::<EncodedLocation<'_>>::new();
+        for (&(number, replica), &storage) in replicas.iter().zip(&storages) {
             let index = InternalId::of(replica.block).map_or(0, InternalId::index);
             let part = group.internal(index);
-            let Some((datanode, storage)) = state.storage(number) else { continue };
+            let Some((datanode, storage)) = storage else { continue };
             if part.length == 0 || !datanode.is_live(self.now) {
                 continue;
             }
