@@ -48,7 +48,7 @@ pub(super) fn order_beside(
     };
     let replica = holder.replica;
     tracing::debug!(?holder, ?keep, "ordering the deletion of a replica");
-    let awaits_row = keep.as_ref().is_some_and(|others| !others.is_empty());
+    let awaits_row = keep.is_some();
     let deletion = Deletion { replica, keep, since: now, is_due: true, awaits_row, times_sent: 0 };
     orders.deletions.insert(replica.block, deletion);
     if awaits_row {

@@ -1,4 +1,4 @@
-//! Keeps the rows of [`GivenUp`] equal to the deletions that rely on other replicas.
+//! Keeps the rows of [`GivenUp`] equal to the deletions that rely on other replicas or on objects.
 //!
 //! Such a deletion is sent only when its row exists. A new leader does not rely on the replicas in
 //! the rows that it finds.

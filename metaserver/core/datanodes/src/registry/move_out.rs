@@ -63,7 +63,7 @@ impl State {
     /// Whether a stale DataNode has a version of a block that no other one has.
     fn has_silent_version(&self, id: u64, now: Instant) -> bool {
         let holders = self.holders(id, now);
-        let answering = || holders.iter().filter(|own| !own.standing.is_stale && !own.is_deleting);
+        let answering = || holders.iter().filter(|own| !own.standing.is_stale && !own.may_vanish());
         let mut stale = holders.iter().filter(|own| own.standing.is_stale);
         stale.any(|own| answering().all(|other| other.replica != own.replica))
     }

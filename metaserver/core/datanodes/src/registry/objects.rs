@@ -131,7 +131,7 @@ impl Datanodes {
         let good = holders.iter().filter(|holder| holder.is_good(block)).count();
         let possible = state.counts(now).answering;
         let is_usable =
-            good > 0 && !holders.iter().any(|own| own.is_deleting && !own.standing.is_stale);
+            good > 0 && !holders.iter().any(|own| own.may_vanish() && !own.standing.is_stale);
         is_usable.then(|| possible.min(replication.into()).saturating_sub(good))
     }
 

@@ -101,9 +101,14 @@ impl Holder {
         }
     }
 
+    /// Whether its DataNode may delete the replica at any moment.
+    pub fn may_vanish(&self) -> bool {
+        self.is_deleting || self.is_given_up
+    }
+
     /// Whether the replica is good, and is meant to stay.
     pub fn is_good(&self, block: &Block) -> bool {
-        self.condition(block) == Condition::Good && !self.is_deleting
+        self.condition(block) == Condition::Good && !self.may_vanish()
     }
 
     /// Whether the replica counts towards the block's replication.
@@ -113,10 +118,7 @@ impl Holder {
 
     /// Whether other replicas may be given up because of this one.
     pub fn is_safe(&self, block: &Block) -> bool {
-        self.is_good(block)
-            && !self.is_given_up
-            && self.standing.is_verified
-            && !self.standing.is_stale
+        self.is_good(block) && self.standing.is_verified && !self.standing.is_stale
     }
 
     /// Whether the replica can be copied. One whose deletion was ordered may have become the last.
@@ -128,7 +130,7 @@ impl Holder {
     pub fn rank(&self, block: &Block) -> Option<u8> {
         match self.condition(block) {
             _ if !self.standing.is_live => None,
-            Condition::Good | Condition::Finishing if !self.is_deleting => Some(0),
+            Condition::Good | Condition::Finishing if !self.may_vanish() => Some(0),
             Condition::Good | Condition::Finishing | Condition::Newer => Some(1),
             // Clients verify checksums, so they may still get the parts that they need.
             Condition::Corrupt => Some(2),
@@ -244,7 +246,7 @@ pub(crate) fn health(
         match holder.condition(block) {
             Condition::Corrupt => health.corrupt += 1,
             Condition::Outdated => {}
-            _ if holder.is_deleting => health.leaving += 1,
+            _ if holder.may_vanish() => health.leaving += 1,
             _ if holder.standing.is_in_service() => health.in_service += 1,
             _ => health.leaving += 1,
         }
@@ -366,15 +368,15 @@ fn surplus_by<'a>(
     while is_known && keep.len() > replication {
         delete.push(keep.remove(choose(&keep)));
     }
-    let has_enough = keep.len() >= replication;
-    delete.extend(counting().filter(|h| has_enough && h.is_given_up && !h.standing.is_stale));
     let mut is_postponed = counting().count() - delete.len() > replication;
+    let has_enough = keep.len() >= replication;
     if keep.is_empty() {
         keep.extend(holders.iter().filter(|holder| holder.is_safe(block)));
     }
     let mut needs_room = needs_room && !holders.iter().any(|holder| holder.is_deleting);
     for holder in holders.iter().filter(|h| h.standing.is_live && !h.is_deleting) {
         let is_useless = match holder.condition(block) {
+            Condition::Good if holder.is_given_up => has_enough,
             Condition::Good | Condition::Finishing => continue,
             Condition::Outdated => true,
             // It may have good parts, so it is replaced first.
@@ -400,7 +402,7 @@ pub(crate) fn excess<'a>(
 ) -> Vec<&'a Holder> {
     let replication = replication.max(1);
     let mut keep = Vec::from_iter(holders.iter().filter(|holder| holder.counts(block)));
-    let mut excess = Vec::from_iter(holders.iter().filter(|holder| holder.is_deleting));
+    let mut excess = Vec::from_iter(holders.iter().filter(|holder| holder.may_vanish()));
     while keep.len() > replication {
         excess.push(keep.remove(least_useful(&keep, replication, policy)));
     }
@@ -536,7 +538,7 @@ pub(crate) fn recoverable<'a>(block: &Block, holders: &'a [Holder]) -> Vec<&'a H
         }
     };
     prefer(&|holder| holder.replica.state != ReplicaState::Damaged);
-    prefer(&|holder| !holder.is_deleting);
+    prefer(&|holder| !holder.may_vanish());
     prefer(&|holder| {
         holder.replica.state == ReplicaState::BeingWritten || holder.replica.length >= block.length
     });

@@ -71,16 +71,28 @@ fn a_leader_that_cannot_record_a_deletion_does_not_send_it() {
 }
 
 #[test]
-fn a_needed_replica_counts_again_if_the_command_was_lost() {
+fn a_replica_that_may_vanish_is_copied_if_the_other_one_leaves() {
     let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
     stall(&mut cluster, 10);
     cluster.datanodes[0].queue.clear();
     cluster.configure(5, |host| host.service = Service::Decommission);
     cluster.elect(1);
-    cluster.run(290);
-    assert_eq!(cluster.view().given_up().unwrap().len(), 1);
     cluster.run(20);
-    assert_eq!((cluster.view().given_up().unwrap(), cluster.holders(id)), (vec![], PAIR.into()));
+    assert!(matches!(cluster.holders(id)[..], [1..5, 5]));
+}
+
+#[test]
+fn a_needed_replica_counts_again_if_the_command_was_lost() {
+    let (mut cluster, _) = moved_from(0, false, Format::NEWEST);
+    stall(&mut cluster, 10);
+    cluster.datanodes[0].queue.clear();
+    cluster.datanodes[1..].iter_mut().for_each(|own| own.kill());
+    cluster.elect(1);
+    for (seconds, count) in [(290, 1), (20, 0)] {
+        cluster.run(seconds);
+        let rows = cluster.view().given_up().unwrap().len() as u64;
+        assert_eq!((rows, cluster.status().under_replicated), (count, count));
+    }
 }
 
 #[test]

@@ -91,7 +91,7 @@ pub(super) fn load(
         // An earlier load has failed.
         state.release(group.internal(index).id, |_, purpose| purpose == Purpose::Copy);
     }
-    let is_fit = |datanode: &Datanode| copies::may_receive(datanode, &row.block, round);
+    let is_fit = |datanode: &Datanode| copies::may_receive(state, datanode, &row.block, round);
     let chosen = state.choose(&request, &is_fit, &mut rng, round.now);
     if chosen.len() < indices.len() {
         let (lacking, last_stamp) =

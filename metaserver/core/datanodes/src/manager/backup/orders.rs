@@ -200,7 +200,7 @@ fn load(
     request.types.fallback = Fallback::Any;
     // An earlier load has failed.
     state.release(block.block.id, |_, purpose| purpose == Purpose::Copy);
-    let is_fit = |datanode: &Datanode| copies::may_receive(datanode, &block.block, round);
+    let is_fit = |datanode: &Datanode| copies::may_receive(state, datanode, &block.block, round);
     if let Some(location) = state.choose(&request, &is_fit, &mut rng, round.now).pop() {
         state.reserve(block.block.id, &[location.target()], request.block_size, Purpose::Copy);
         return Some(Task::Load(target(location)));

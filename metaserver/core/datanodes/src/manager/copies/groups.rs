@@ -107,7 +107,7 @@ impl Copies {
                     let new = targets.iter().filter(|it| *it.datanode.rack == *own.rack);
                     own.is_in_service(round.now)
                         && old.count() + new.count() < per_rack
-                        && may_receive(own, &group.block, round)
+                        && may_receive(state, own, &group.block, round)
                 };
                 let (mut found, has_busy) =
                     self.choose(state, round, &mut request.clone(), &is_fit);

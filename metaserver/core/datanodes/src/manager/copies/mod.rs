@@ -177,7 +177,7 @@ impl Copies {
         let first = holders.iter().find(|holder| holder.counts(block));
         let full_rack = first.filter(|_| priority == Priority::Misplaced);
         let is_fit = |datanode: &Datanode| {
-            may_receive(datanode, block, round)
+            may_receive(state, datanode, block, round)
                 && full_rack.is_none_or(|holder| holder.standing.rack != datanode.rack)
         };
         let (targets, has_busy) = self.choose(state, round, &mut request, &is_fit);
@@ -376,9 +376,15 @@ impl Copies {
 }
 
 /// Whether a DataNode may get a copy of a block, if the placement chooses it.
-pub(super) fn may_receive(datanode: &Datanode, block: &Block, round: &Round) -> bool {
+pub(super) fn may_receive(
+    state: &State,
+    datanode: &Datanode,
+    block: &Block,
+    round: &Round,
+) -> bool {
     !datanode.is_stale(round.now)
         && datanode.orders.deletions.range(replica_ids(block.id)).next().is_none()
+        && !replica_ids(block.id).any(|id| state.is_inherited(id, &datanode.registration.uuid))
 }
 
 /// Describes where the copies of a block may go.

@@ -91,7 +91,7 @@ fn reported<'a>(
         place: Place { datanode: state.uuid(own), rack: &own.standing.rack, index: own.index() },
         is_live: own.standing.is_live,
         service: own.standing.service,
-        is_given_up: own.is_deleting || own.is_given_up,
+        is_given_up: own.may_vanish(),
     });
     parts.collect()
 }

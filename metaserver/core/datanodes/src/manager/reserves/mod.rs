@@ -114,10 +114,7 @@ impl Reserves {
         let usable = || holders.iter().filter(|h| stored.is_some_and(|s| has_data(&s.block, h)));
         let staying = usable().filter(|holder| {
             let standing = &holder.standing;
-            standing.is_live
-                && standing.service != Service::Decommission
-                && !holder.is_deleting
-                && !holder.is_given_up
+            standing.is_live && standing.service != Service::Decommission && !holder.may_vanish()
         });
         let mut places: Vec<_> = staying.map(|h| (state.uuid(h), &*h.standing.rack)).collect();
         if let Some(stored) = stored.filter(|_| !holders.is_empty()) {

@@ -143,7 +143,7 @@ impl Group {
     /// Counts the distinct indices that clients can read, and the corrupt replicas.
     pub fn health(&self, holders: &[Holder], spread: Spread) -> BlockHealth {
         let in_service = self.indices(holders, |own, part| {
-            own.standing.is_in_service() && !own.is_deleting && has_data(own, part)
+            own.standing.is_in_service() && !own.may_vanish() && has_data(own, part)
         });
         let corrupt = self.select(holders, |own, part| {
             own.standing.is_live && own.condition(part) == Condition::Corrupt

@@ -119,7 +119,7 @@ impl Group {
     /// this.
     pub fn excess<'a>(&self, policy: StoragePolicy, holders: &'a [Holder]) -> Vec<&'a Holder> {
         let staying = self.staying(holders);
-        let mut excess = Vec::from_iter(holders.iter().filter(|own| own.is_deleting));
+        let mut excess = Vec::from_iter(holders.iter().filter(|own| own.may_vanish()));
         for same in by_index(holders) {
             let mut keep = Vec::from_iter(self.select(same, Holder::counts));
             while keep.len() > 1 {
