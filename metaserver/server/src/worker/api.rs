@@ -57,16 +57,22 @@ impl WorkerMetrics {
                 Task::Load(_) | Task::LoadGroup(_) => "load",
                 Task::Check => "check",
             };
-            let result = match result {
-                JobResult::Stored(_) | JobResult::Pieces(_) | JobResult::Loaded => {
-                    self.bytes.get_or_create(&[("task", task)]).inc_by(job.bytes());
-                    "ok"
-                }
-                JobResult::Outdated => "outdated",
-                _ => "failed",
-            };
+            let result = outcome(result, job.lookup().marked.is_some());
+            if result == "ok" {
+                self.bytes.get_or_create(&[("task", task)]).inc_by(job.bytes());
+            }
             self.jobs.get_or_create(&[("task", task), ("result", result)]).inc();
         }
+    }
+}
+
+/// After a restore, workers also search for objects of blocks that were never uploaded.
+fn outcome(result: &JobResult, was_uploaded: bool) -> &'static str {
+    match result {
+        JobResult::Stored(_) | JobResult::Pieces(_) | JobResult::Loaded => "ok",
+        JobResult::Outdated => "outdated",
+        JobResult::Absent if !was_uploaded => "absent",
+        _ => "failed",
     }
 }
 
@@ -169,4 +175,15 @@ async fn readyz(State(state): Shared) -> (StatusCode, String) {
 async fn metrics(State(state): Shared) -> Response {
     state.metrics.ready.set(state.obstacle().is_none().into());
     health::expose(&state.registry)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_absent_object_is_a_failure_only_if_it_was_uploaded() {
+        assert_eq!(outcome(&JobResult::Absent, false), "absent");
+        assert_eq!(outcome(&JobResult::Absent, true), "failed");
+    }
 }
