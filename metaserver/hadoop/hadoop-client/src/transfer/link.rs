@@ -34,7 +34,8 @@ impl Link {
     ) -> io::Result<Self> {
         let explain = |error: io::Error| {
             let message = format!(
-                "SASL has failed: {error}. DataNodes and servers must protect data transfer alike"
+                "SASL has failed: {error}. DataNodes and servers must protect data transfer \
+                 alike, and a DataNode that starts refuses SASL until it has registered"
             );
             io::Error::new(error.kind(), message)
         };
