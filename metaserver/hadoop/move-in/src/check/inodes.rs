@@ -32,7 +32,7 @@ impl Remark {
             Self::RamDiskQuota => Finding::new(
                 "RamDiskQuota",
                 "metafs has no storage type RAM_DISK, so its quotas are dropped",
-                "Clear them with `hdfs dfsadmin -clrSpaceQuota -storageType RAM_DISK`",
+                "None is needed, because these quotas have no effect in HDFS either",
             ),
             Self::Satisfier => Finding::new(
                 "Satisfier",

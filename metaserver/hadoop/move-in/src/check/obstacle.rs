@@ -82,9 +82,11 @@ impl Obstacle {
                 "metafs cannot read the xattr with the key of this encryption zone or file",
                 "Copy what is readable into a new zone, and delete the original",
             ),
-            Self::SymbolicLink => {
-                ("SymbolicLink", "metafs has no symbolic links", "Delete each link")
-            }
+            Self::SymbolicLink => (
+                "SymbolicLink",
+                "metafs has no symbolic links",
+                "Delete each link with op=DELETE of WebHDFS, because `hadoop fs -rm` refuses links",
+            ),
             Self::LegacyBlock => (
                 "LegacyBlock",
                 "metafs cannot manage blocks with random ids, as Hadoop wrote them before 2.1",
@@ -105,7 +107,8 @@ impl Obstacle {
             Self::InvalidOwner => (
                 "InvalidOwner",
                 "The name of a user or group must have 1 to 255 bytes, and no control character",
-                "Change the owner, the group or the ACL",
+                "Change the owner, the group or the ACL, and delete the snapshots that have the \
+                 former one",
             ),
             Self::LongPath => (
                 "LongPath",
@@ -120,12 +123,13 @@ impl Obstacle {
             Self::HighReplication => (
                 "HighReplication",
                 "A file can have at most 512 replicas",
-                "Lower the replication with `hadoop fs -setrep`",
+                "Lower the replication with `hadoop fs -setrep`, and delete the snapshots that \
+                 have the former one",
             ),
             Self::NestedSnapshots => (
                 "NestedSnapshots",
                 "A directory that allows snapshots cannot be below another one",
-                "Move it out, or delete its snapshots and run `hdfs dfsadmin -disallowSnapshot`",
+                "Delete its snapshots, and run `hdfs dfsadmin -disallowSnapshot`",
             ),
             Self::RollingUpgrade => (
                 "RollingUpgrade",

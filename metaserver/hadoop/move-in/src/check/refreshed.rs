@@ -19,7 +19,8 @@ pub(super) fn check(shown: &Configuration, files: Option<&Configuration>, findin
             "The NameNode shows its proxy users as they were at its start, even after a refresh, \
              and no files in --conf confirm these keys",
             "Pass the NameNode's own directory as --conf. If the keys have changed there, restart \
-             the NameNode, or check its files",
+             the NameNode, or check its name directory in place of its address. Or correct \
+             proxyUsers in the written file",
         );
         findings.stop_unless_accepted(finding.of(keys));
     }

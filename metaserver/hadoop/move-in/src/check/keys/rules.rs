@@ -43,8 +43,10 @@ const fn web_access(unless: &'static str) -> Rule {
         problem: "metafs ignores these keys. Its WebHDFS and web pages admit the users that its \
                   RPC port admits, and no others",
         remedy: "Restrict the servers' HTTP ports (9870 and 9871, or those of spec.external) with \
-                 a firewall, or put a gateway in front of them. Admit the NameNodes if their \
-                 hdfs-site.xml lists the servers",
+                 a firewall. Admit the NameNodes if their hdfs-site.xml lists the servers. For \
+                 finer rules, admit only a gateway, which must try the next server after a \
+                 standby's status 403. Keep the keys on the DataNodes, to which clients are \
+                 redirected",
     }
 }
 

@@ -70,7 +70,9 @@ impl Plan<'_> {
         // The import and the followers run on the hosts of the NameNodes.
         set(&mut self.spec, "external.adminApi", true);
         set(&mut self.spec, "security.allowSignedAdminCalls", false);
-        let mut remedy = "Choose stable addresses in spec.external".to_owned();
+        let mut remedy = "For stable addresses, set host and firstNodePort in spec.external, or \
+                          the type LoadBalancer"
+            .to_owned();
         if !self.has_kerberos() {
             set(&mut self.spec, "external.allowUnauthenticated", true);
             remedy += ". As with HDFS, everyone who reaches them can act as any user";

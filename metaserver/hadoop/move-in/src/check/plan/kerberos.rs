@@ -124,11 +124,11 @@ impl Plan<'_> {
             Target::Kubernetes { krb5_conf: Some(text) } => {
                 set(&mut self.spec, "security.kerberos.krb5Conf", text.as_str());
                 format!(
-                    "Put it into the Secret {secret}, under the key keytab. Clients replace _HOST \
-                     by the external name of a server, and pods by their own, so prefer one \
-                     principal without _HOST in spec.security.kerberos.principal. `hdfs groups` \
-                     then needs hadoop.security.service.user.name.key.pattern, such as \
-                     nn/*@EXAMPLE.COM"
+                    "Put it into the Secret {secret}, under the key keytab. Give all servers one \
+                     DNS name in spec.external.host. Use that name as HOST, and in place of _HOST \
+                     in spec.security.kerberos.principal. If the servers have several names, \
+                     choose one, and give clients and DataNodes a pattern such as nn/*@EXAMPLE.COM \
+                     in {PRINCIPAL}.pattern and hadoop.security.service.user.name.key.pattern"
                 )
             }
             Target::Kubernetes { krb5_conf: None } => {
@@ -161,11 +161,16 @@ impl Plan<'_> {
             set(&mut self.server, &format!("security.tls.{field}"), format!("tls/{file}"));
         }
         let remedy = match self.is_for_kubernetes() {
-            true => {
-                "Name its Secret in spec.security.tls.secretName, or let clients trust the \
-                 operator's CA"
+            true => format!(
+                "Let clients trust the operator's CA. Or name a Secret with tls.crt, tls.key and \
+                 ca.crt in spec.security.tls.secretName. That certificate must allow server and \
+                 client authentication, for the external hosts and for \
+                 *.{}-members.NAMESPACE.svc.cluster.local",
+                self.name
+            ),
+            false => {
+                "Save it as tls/tls.crt, with tls/tls.key and tls/ca.crt, beside server.yaml".into()
             }
-            false => "Save it as tls/tls.crt, with tls/tls.key and tls/ca.crt, beside server.yaml",
         };
         let problem = "The servers need a certificate in PEM that the clients of HTTPS trust";
         self.findings.warn(Finding::new("Certificate", problem, remedy));
