@@ -57,7 +57,7 @@ fn report(pairs: &[(&str, &str)], target: &Target) -> Report {
 fn secure_sample(target: &Target) -> Report {
     let configuration = Configuration::read(&samples().join("conf"), &Environment::default());
     let mut report = try_check(&configuration.unwrap(), target, None).unwrap();
-    report.accept(&["GroupOverrides".into()]);
+    report.accept(&["GroupOverrides".into(), "ProxyUserHosts".into()]);
     report
 }
 
@@ -186,6 +186,26 @@ fn what_only_a_resource_rejects_stops_only_a_move_to_kubernetes() {
     }
     let unusual = [("dfs.nameservices", "HDFS_1.a"), ("fs.defaultFS", "hdfs://nn")];
     assert!(for_resource(&unusual).possible);
+}
+
+#[test]
+fn a_krb5_conf_with_includes_stops_a_move_to_kubernetes() {
+    let lines = ["includedir /etc/krb5.conf.d/", "include\t/a", "# include /b", "[libdefaults]"];
+    let report = report(&KERBEROS, &Target::Kubernetes { krb5_conf: Some(lines.join("\n")) });
+    assert_eq!(examples(&report.findings.obstacles, "Krb5Conf"), lines[..2]);
+}
+
+#[test]
+fn proxy_users_with_listed_hosts_stop_only_a_move_to_kubernetes() {
+    let pairs = [
+        ("hadoop.proxyuser.hive.hosts", "*"),
+        ("hadoop.proxyuser.hive.users", "*"),
+        ("hadoop.proxyuser.hue.hosts", "10.0.0.1"),
+        ("hadoop.proxyuser.hue.users", "*"),
+    ];
+    let obstacles = report(&pairs, &kubernetes()).findings.obstacles;
+    assert_eq!(examples(&obstacles, "ProxyUserHosts"), ["hue"]);
+    assert!(report(&pairs, &Target::Standalone).possible);
 }
 
 #[test]

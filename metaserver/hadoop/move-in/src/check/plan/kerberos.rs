@@ -123,6 +123,7 @@ impl Plan<'_> {
             }
             Target::Kubernetes { krb5_conf: Some(text) } => {
                 set(&mut self.spec, "security.kerberos.krb5Conf", text.as_str());
+                self.refuse_includes(text);
                 format!(
                     "Put it into the Secret {secret}, under the key keytab. Give all servers one \
                      DNS name in spec.external.host. Use that name as HOST, and in place of _HOST \
@@ -138,6 +139,23 @@ impl Plan<'_> {
         };
         let problem = "The servers need a keytab with their principal, and with HTTP/HOST";
         self.findings.warn(Finding::new("Keytab", problem, remedy));
+    }
+
+    /// Kerberos fails in a pod that lacks an included file.
+    fn refuse_includes(&mut self, krb5_conf: &str) {
+        let includes = krb5_conf.lines().filter(|line| {
+            matches!(line.split_whitespace().next(), Some("include" | "includedir"))
+        });
+        let finding = Finding::new(
+            "Krb5Conf",
+            "krb5.conf includes other files, which pods do not have",
+            "Pass a copy as --krb5-conf, with what the realm needs from these files in place of \
+             these lines",
+        )
+        .of(includes);
+        if finding.count > 0 {
+            self.findings.stop(finding);
+        }
     }
 
     fn tls(&mut self) -> Result<(), Error> {

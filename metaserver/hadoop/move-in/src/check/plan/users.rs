@@ -66,6 +66,7 @@ impl Plan<'_> {
             }
             keys.extend(own_keys);
         }
+        self.check_proxy_hosts(&users);
         if !keys.is_empty() {
             self.carry(&keys, Setting(&ROWS.proxy_users), json!(users));
             let named = users.iter().map(|(name, rules)| {
@@ -79,6 +80,22 @@ impl Plan<'_> {
             set(&mut self.spec, "permissions.proxyUsers", Value::from_iter(named));
         }
         Ok(())
+    }
+
+    fn check_proxy_hosts(&mut self, users: &BTreeMap<&str, ProxyUser>) {
+        let restricted = users.iter().filter(|(_, rules)| rules.hosts.iter().all(|it| it != "*"));
+        let finding = Finding::new(
+            "ProxyUserHosts",
+            "A node port hides the address of a client, so the servers would refuse these proxy \
+             users on their allowed hosts",
+            "Set type: LoadBalancer and preserveClientAddresses: true in spec.external. Or add the \
+             networks of the nodes and the pods to their hosts in spec.permissions.proxyUsers, \
+             which admits them from every host",
+        )
+        .of(restricted.map(|(name, _)| *name));
+        if self.is_for_kubernetes() && finding.count > 0 {
+            self.findings.stop_unless_accepted(finding);
+        }
     }
 
     /// The value has the form `user=group,group;user=group`.
