@@ -30,6 +30,11 @@ impl Running {
         }
     }
 
+    /// Why the NameNode may send no image: it does not find one that it has saved for a rollback.
+    pub fn obstacle_of_download(&self) -> Option<Obstacle> {
+        self.obstacles.iter().copied().find(|it| *it == Obstacle::RollingUpgrade)
+    }
+
     /// Adds to the `findings` of an image that ends with the transaction `txid`.
     pub(super) fn check(&self, txid: u64, findings: &mut Findings) {
         for obstacle in &self.obstacles {

@@ -76,7 +76,11 @@ impl NameNode {
     /// Downloads and reads the newest image.
     pub async fn survey(&self, progress: Progress) -> anyhow::Result<Survey> {
         let url = format!("{}/imagetransfer?getimage=1&txid=latest", self.web.origin);
-        let (file, running) = (self.download(&url, &progress).await?, self.running.clone());
+        let running = self.running.clone();
+        let file = match (self.download(&url, &progress).await, running.obstacle_of_download()) {
+            (Err(error), Some(obstacle)) => return Err(anyhow!("{error:#}. {obstacle}")),
+            (file, _) => file?,
+        };
         let read = move || -> anyhow::Result<Survey> {
             let image = Image::from_file(file, Path::new(&url))?;
             Ok(Survey::of_running(&image, &running, &mut |text| progress.set(text))?)

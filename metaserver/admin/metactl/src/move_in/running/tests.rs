@@ -78,3 +78,10 @@ async fn an_image_is_read_only_with_its_digest() {
     fails_with(survey("X-MD5-Digest: 00".into()).await, "the image is damaged");
     fails_with(survey("A: b".into()).await, "no MD5 digest");
 }
+
+#[tokio::test]
+async fn a_failed_download_names_a_rolling_upgrade() {
+    let mut namenode = namenode("A: b".into()).await;
+    namenode.running = Running::of(&json!({"RollingUpgradeStatus": {}}), &Value::Null);
+    fails_with(namenode.survey(Progress::new("")).await, "-rollingUpgrade finalize");
+}
