@@ -100,8 +100,9 @@ impl Copies {
             uuids.retain(|uuid| hosts.iter().all(|own| state.uuid(own) != uuid.as_str()));
         }
         let (mut targets, mut failure) = (Vec::<Location>::new(), Attempt::Accepted);
+        let count = indices.count().min(group.most_rebuilt());
         'limits: for per_rack in [limit].into_iter().chain((most > limit).then_some(most)) {
-            while targets.len() < indices.count() {
+            while targets.len() < count {
                 let is_fit = |own: &Datanode| {
                     let old = staying.iter().filter(|it| it.standing.rack == own.rack);
                     let new = targets.iter().filter(|it| *it.datanode.rack == *own.rack);

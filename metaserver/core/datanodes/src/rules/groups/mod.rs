@@ -66,6 +66,12 @@ impl Group {
         self.striping.needed(self.block.length).into()
     }
 
+    /// The most indices of one repair. A DataNode's validation fails if it has rebuilt as many
+    /// indices as the policy has data blocks.
+    pub fn most_rebuilt(&self) -> usize {
+        usize::from(self.striping.data.max(2)) - 1
+    }
+
     /// The indices that have bytes.
     pub fn wanted(&self) -> Indices {
         self.striping.indices(self.block.length).collect()

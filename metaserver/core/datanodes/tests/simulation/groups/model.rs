@@ -20,7 +20,11 @@ pub const STRIPING: Striping = Striping { policy: 64, data: 3, parity: 2, cell: 
 pub const FULL: u64 = 4500;
 
 pub fn internal(group: Block, index: u8) -> Block {
-    let length = STRIPING.internal_length(group.length, index);
+    internal_of(STRIPING, group, index)
+}
+
+fn internal_of(striping: Striping, group: Block, index: u8) -> Block {
+    let length = striping.internal_length(group.length, index);
     Block { id: group.id + u64::from(index), length, ..group }
 }
 
@@ -35,21 +39,27 @@ pub fn with_group(datanodes: usize) -> (Cluster, u64) {
 impl Cluster {
     /// Creates a striped file, and returns the id of its first group. The file stays open.
     pub fn begin_group(&mut self, datanodes: &[usize]) -> u64 {
-        if self.view().ec_policy(STRIPING.policy).unwrap().is_none() {
+        self.begin_group_of(STRIPING, datanodes)
+    }
+
+    /// All groups of a cluster must have the same `striping`, with cells of 1 KiB.
+    pub fn begin_group_of(&mut self, striping: Striping, datanodes: &[usize]) -> u64 {
+        if self.view().ec_policy(striping.policy).unwrap().is_none() {
             let policy = NewPolicy {
                 codec: "rs".into(),
-                data: 3,
-                parity: 2,
+                data: striping.data.into(),
+                parity: striping.parity.into(),
                 cell: 1024,
                 options: Vec::new(),
             };
-            for change in [TableChange::Add(policy), TableChange::Enable("RS-3-2-1k".into())] {
+            let name = format!("RS-{}-{}-1k", striping.data, striping.parity);
+            for change in [TableChange::Add(policy), TableChange::Enable(name)] {
                 self.mutate(Mutation::ChangeEcPolicies(Box::new(change))).unwrap();
             }
         }
         let id = GroupId::numbered(self.next_number()).get();
-        self.create(id, 1, Some(STRIPING.policy), datanodes);
-        self.promised.extend((id..).take(STRIPING.width().into()).map(|id| (id, (0, 0))));
+        self.create(id, 1, Some(striping.policy), datanodes);
+        self.promised.extend((id..).take(striping.width().into()).map(|id| (id, (0, 0))));
         id
     }
 
@@ -57,8 +67,9 @@ impl Cluster {
     pub fn finish_group(&mut self, id: u64, length: u64, places: &[(u8, usize)]) {
         let stored = self.stored(id).unwrap();
         let group = Block { length, ..stored.block.block };
-        for index in STRIPING.indices(length) {
-            let part = internal(group, index);
+        let striping = stored.block.striping.unwrap();
+        for index in striping.indices(length) {
+            let part = internal_of(striping, group, index);
             let bytes = part.id.to_le_bytes().repeat(part.length.div_ceil(8) as usize);
             let content = Bytes::from(bytes).slice(..part.length as usize);
             for (_, datanode) in places.iter().filter(|(own, _)| *own == index) {
@@ -112,6 +123,7 @@ impl Cluster {
     /// Panics at an order that a real DataNode would only log, or that would corrupt data.
     pub fn rebuild(&mut self, worker: usize, command: RepairCommand) {
         let RepairCommand { group, striping, sources, targets, excluded } = command;
+        let internal = |group, index| internal_of(striping, group, index);
         let sources = Vec::from_iter(sources.iter().map(|own| (own.index.unwrap(), number(own))));
         let listed = BTreeSet::from_iter(sources.iter().map(|(index, _)| *index));
         let needed = usize::from(striping.needed(group.length));
@@ -122,6 +134,7 @@ impl Cluster {
         assert!(listed.len() >= needed, "too few sources");
         assert!(listed.iter().all(|at| internal(group, *at).length > 0), "an empty source");
         assert!(targets.len() <= lost.len(), "a spare target would get wrong bytes");
+        assert_ne!(targets.len(), usize::from(striping.data), "the validation would fail");
         let answers = |own: &&(u8, usize)| self.datanodes[own.1].serves(internal(group, own.0));
         if sources.iter().filter(answers).count() >= needed {
             for (index, target) in lost.into_iter().zip(&targets) {

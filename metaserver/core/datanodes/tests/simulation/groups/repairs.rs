@@ -2,8 +2,9 @@
 
 use metafs_datanodes::{GroupCounts, StorageKind};
 use metafs_namespace::settings::Service;
+use metafs_types::striping::Striping;
 
-use super::model::{FULL, with_group};
+use super::model::{FULL, STRIPING, with_group};
 use crate::cluster::{Cluster, DEAD_AFTER};
 
 fn counts(cluster: &Cluster) -> GroupCounts {
@@ -26,6 +27,16 @@ fn one_order_rebuilds_each_lost_index_on_one_target() {
     assert_eq!((cluster.places(id).map(|own| own.len()), cluster.commands), ([1; 5], 1));
     assert!(cluster.datanodes.iter().all(|own| own.disk.len() <= 1));
     assert_eq!((counts(&cluster), cluster.status().pending_copies), (GroupCounts::default(), 0));
+}
+
+#[test]
+fn as_many_lost_indices_as_data_blocks_take_two_orders() {
+    let mut cluster = Cluster::new(4);
+    let id = cluster.begin_group_of(Striping { data: 2, ..STRIPING }, &[0, 1]);
+    cluster.finish_group(id, 2048, &[(0, 0), (1, 1)]);
+    cluster.run(10);
+    assert_eq!([2, 3].map(|index| cluster.holders(id + index).len()), [1, 1]);
+    assert_eq!((counts(&cluster), cluster.commands), (GroupCounts::default(), 2));
 }
 
 #[test]
