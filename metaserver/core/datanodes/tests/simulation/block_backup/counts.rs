@@ -54,7 +54,17 @@ fn history(rng: &mut StdRng) {
             },
             182..191 => client(&mut cluster, rng),
             191 => store.is_down = rng.random_bool(0.3),
-            _ => fault(&mut cluster, datanode, server, rng),
+            _ => {
+                let term = cluster.term;
+                fault(&mut cluster, datanode, server, rng);
+                // A server that is elected again has dropped the calls of its former term.
+                let leader = &cluster.servers[cluster.leader].known;
+                for (caller, ..) in &mut running {
+                    if cluster.term != term && Arc::ptr_eq(caller, leader) {
+                        *caller = Arc::default();
+                    }
+                }
+            }
         }
     }
     for (known, job, _) in running {
