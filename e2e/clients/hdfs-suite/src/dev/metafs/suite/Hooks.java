@@ -86,7 +86,7 @@ public final class Hooks {
    */
   public static Configuration forHeartbeats(Configuration conf) {
     Configuration copy = new Configuration(conf);
-    if (Nameservice.running().stream().anyMatch(Nameservice::isHa)) {
+    if (marks.contains("leaks") || Nameservice.running().stream().anyMatch(Nameservice::isHa)) {
       copy.setInt("ipc.client.connect.max.retries", 0);
     }
     return copy;
