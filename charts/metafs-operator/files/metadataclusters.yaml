@@ -7286,6 +7286,10 @@ spec:
                         description: Number of waiting blocks that have an object only in another backup or in a former store.
                         format: int64
                         type: integer
+                      coldStripedBytes:
+                        description: Size in bytes of COLD erasure-coded files, without parity. Tiering does not evict them.
+                        format: int64
+                        type: integer
                       complete:
                         description: The latest time as of which all files can be restored. It needs format version 6.
                         properties:
