@@ -24,7 +24,9 @@ impl Plan<'_> {
             let finding = Finding::new(
                 "KeyProvider",
                 "HDFS has encryption zones, and this key names no KMS. metafs reads no key store",
-                "Let a KMS serve the keys, and set the key to kms://https@HOST:PORT/kms",
+                "Let a KMS serve the key store, and make NameNodes and clients trust its \
+                 certificate in ssl-client.xml. Then set the key to kms://https@HOST:PORT/kms, and \
+                 restart the NameNodes",
             );
             self.findings.stop(finding.of([KEY]));
         }
