@@ -11,8 +11,8 @@ use metafs_rpc::proto::hdfs::datanode::received_deleted_block_info_proto::BlockS
 use metafs_rpc::proto::hdfs::datanode::{
     BlockReceivedAndDeletedRequestProto, BlockReportContextProto, BlockReportRequestProto,
     DatanodeRegistrationProto, ErrorReportRequestProto, HeartbeatRequestProto,
-    ReceivedDeletedBlockInfoProto, RegisterDatanodeRequestProto, StorageBlockReportProto,
-    StorageReceivedDeletedBlocksProto,
+    HeartbeatResponseProto, ReceivedDeletedBlockInfoProto, RegisterDatanodeRequestProto,
+    StorageBlockReportProto, StorageReceivedDeletedBlocksProto,
 };
 use metafs_rpc::proto::hdfs::nnha_status_heartbeat_proto::State;
 use metafs_rpc::proto::hdfs::{
@@ -179,7 +179,17 @@ impl Reporter {
     pub async fn full_report(
         &mut self,
         disk: usize,
+        report: StorageBlockReportProto,
+    ) -> anyhow::Result<()> {
+        self.leased_report(disk, report, None).await
+    }
+
+    /// Like [`Self::full_report`], with the lease from the answer to a heartbeat.
+    pub async fn leased_report(
+        &mut self,
+        disk: usize,
         mut report: StorageBlockReportProto,
+        lease_id: Option<u64>,
     ) -> anyhow::Result<()> {
         report.storage = self.storages[disk].clone();
         let (total_rpcs, cur_rpc) = (self.disks().try_into()?, disk.try_into()?);
@@ -187,7 +197,12 @@ impl Reporter {
             registration: self.registration.clone(),
             block_pool_id: self.pool.clone(),
             reports: vec![report],
-            context: Some(BlockReportContextProto { total_rpcs, cur_rpc, ..Default::default() }),
+            context: Some(BlockReportContextProto {
+                total_rpcs,
+                cur_rpc,
+                lease_id,
+                ..Default::default()
+            }),
         };
         self.call("blockReport", &request).await
     }
@@ -199,6 +214,10 @@ impl Reporter {
     }
 
     pub async fn send_heartbeat(&mut self) -> anyhow::Result<()> {
+        self.heartbeat(false).await.map(drop)
+    }
+
+    pub async fn heartbeat(&mut self, wants_lease: bool) -> anyhow::Result<HeartbeatResponseProto> {
         let bytes = CAPACITY / self.disks().max(1) as u64;
         let report = |storage| StorageReportProto {
             capacity: Some(bytes),
@@ -210,6 +229,7 @@ impl Reporter {
             registration: self.registration.clone(),
             reports: self.storages.iter().cloned().map(report).collect(),
             failed_volumes: Some(self.failed_volumes),
+            request_full_block_report_lease: wants_lease.then_some(true),
             ..Default::default()
         };
         self.call("sendHeartbeat", &request).await

@@ -245,6 +245,14 @@ async fn check_stage(stage: Stage) {
 }
 
 #[tokio::test]
+async fn a_volume_of_format_6_knows_its_unconfirmed_deletions() {
+    with_stopped_cluster(one_server(Format::V6), TIMEOUT * 4, async |cluster| {
+        stages::recall_deletions(cluster, &sample(6)).await
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_volume_of_format_6_knows_the_damage_of_its_backup_without_the_store() {
     with_stopped_cluster(one_server(Format::V6), TIMEOUT * 4, async |cluster| {
         stages::recall_damage(cluster, &sample(6)).await

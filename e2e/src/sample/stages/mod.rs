@@ -11,19 +11,21 @@ mod media;
 mod moves;
 mod policies;
 pub mod questions;
+mod surplus;
 mod tiering;
 mod zones;
 
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use metafs_namespace::features::COMPLETE_TIME;
+use metafs_namespace::features::{COMPLETE_TIME, GIVEN_UP};
 use serde_json::Value;
 
 pub use self::copies::continue_backup;
 pub use self::damage::recall_damage;
 pub use self::media::{Medium, open};
 pub(super) use self::moves::{hdfs_sample, take_over};
+pub use self::surplus::recall_deletions;
 use super::Sample;
 use super::answers::{Answers, ensure_kept, ensure_same};
 use crate::binaries::Programs;
@@ -87,6 +89,9 @@ pub(super) async fn write(programs: &Programs, sample: &Sample) -> anyhow::Resul
     }
     on_new_server(options, async |it| tiering::write_restored(it, sample).await).await?;
     on_new_server(options, async |it| moves::write(it, sample).await).await?;
+    if sample.format.has(GIVEN_UP) {
+        on_new_server(options, async |it| surplus::write(it, sample).await).await?;
+    }
     for stage in Stage::ALL {
         record(options, sample, stage).await?;
     }

@@ -7,6 +7,7 @@ use metafs_namespace::features::HDFS_DATANODES;
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
 use metafs_namespace::settings::Service;
+use metafs_rpc::proto::hdfs::datanode::StorageBlockReportProto;
 use serde_json::json;
 
 use super::{Stage, media};
@@ -52,13 +53,17 @@ pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Res
     media::store(cluster, sample, Stage::HandedOver).await
 }
 
-/// Registers a simulated DataNode that has all blocks of the export.
-pub(super) async fn report_replicas(server: &Server, files: &Sample) -> anyhow::Result<Reporter> {
+/// Encodes a replica of each block of the export.
+pub(super) fn all_blocks(files: &Sample) -> anyhow::Result<StorageBlockReportProto> {
     let rows = files.exported_rows()?.into_iter().filter(|(key, _)| key[0] == table::BLOCK);
     let blocks = rows.map(|(key, value)| Ok(keys::decode::<FileBlock>(&key, &value)?.block));
-    let report = encode_report(blocks.collect::<anyhow::Result<Vec<_>>>()?.into_iter());
+    Ok(encode_report(blocks.collect::<anyhow::Result<Vec<_>>>()?.into_iter()))
+}
+
+/// Registers a simulated DataNode that has all blocks of the export.
+pub(super) async fn report_replicas(server: &Server, files: &Sample) -> anyhow::Result<Reporter> {
     let mut datanode = Reporter::register(0, server.rpc_address()).await?;
-    datanode.full_report(0, report).await?;
+    datanode.full_report(0, all_blocks(files)?).await?;
     Ok(datanode)
 }
 
