@@ -29,6 +29,9 @@ pub(super) struct Ledger {
     due: BTreeSet<GivenUp>,
     /// The replicas in the last proposal.
     proposed: Vec<GivenUp>,
+    /// The replicas whose rows are being removed. A proposal can commit after its timeout, so a new
+    /// deletion waits until such a row has gone and was written again.
+    removing: BTreeSet<GivenUp>,
 }
 
 impl Ledger {
@@ -92,6 +95,8 @@ impl Ledger {
         let next = std::iter::from_fn(|| self.due.pop_first()).take(MAX_CHANGES).collect();
         let changes = self.compare(datanodes, view, next)?;
         self.proposed = changes.iter().map(|(replica, _)| replica.clone()).collect();
+        let removals = changes.iter().filter(|(_, needs_row)| !needs_row);
+        self.removing.extend(removals.map(|(replica, _)| replica.clone()));
         Ok((!changes.is_empty()).then_some(BlockOp::SetGivenUp(changes)))
     }
 
@@ -110,7 +115,10 @@ impl Ledger {
             replicas.iter().map(|replica| view.is_given_up(replica)).collect::<Result<_, _>>()?;
         let mut state = datanodes.state.write();
         for (replica, has_row) in replicas.into_iter().zip(rows) {
-            match (needs_row(&state, &replica), has_row) {
+            if !has_row {
+                self.removing.remove(&replica);
+            }
+            match (needs_row(&state, &replica) && !self.removing.contains(&replica), has_row) {
                 (true, true) => release(&mut state, &replica),
                 (false, false) => _ = self.known.remove(&replica),
                 (needs_row, _) => changes.push((replica, needs_row)),

@@ -58,6 +58,8 @@ pub struct Cluster {
     pub has_late_copies: bool,
     /// A server that no DataNode reaches.
     pub absent: Option<usize>,
+    /// If set, it collects the manager's proposals, as a log that commits nothing does.
+    pub uncommitted: Option<Vec<BlockOp>>,
 }
 
 impl Cluster {
@@ -87,6 +89,7 @@ impl Cluster {
             has_slow_disks: false,
             has_late_copies: false,
             absent: None,
+            uncommitted: None,
         };
         let pool = BlockPool {
             namespace_id: 1,
@@ -226,7 +229,9 @@ impl Cluster {
         let Some(manager) = manager else { return };
         let progress = Progress { applied, backed_up: self.backup.as_ref().map(|(_, at)| *at) };
         let outcome = manager.step(&view, changes, progress, self.now).unwrap();
-        if number == self.leader {
+        if let Some(uncommitted) = &mut self.uncommitted {
+            uncommitted.extend(outcome.proposals);
+        } else if number == self.leader {
             let gives_up = outcome.proposals.iter().any(|op| matches!(op, BlockOp::SetGivenUp(_)));
             for op in outcome.proposals {
                 if let Err(error) = self.apply(Op::Blocks(op)) {

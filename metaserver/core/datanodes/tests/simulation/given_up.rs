@@ -71,6 +71,31 @@ fn a_leader_that_cannot_record_a_deletion_does_not_send_it() {
 }
 
 #[test]
+fn a_deletion_does_not_rely_on_a_record_whose_removal_may_still_commit() {
+    let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
+    let replica = cluster.datanodes[0].disk[&id];
+    stall(&mut cluster, 10);
+    cluster.uncommitted = Some(Vec::new());
+    cluster.run(5);
+    assert_eq!(cluster.holders(id), [5]);
+
+    cluster.datanodes[0].store(replica);
+    cluster.report(0, cluster.leader);
+    cluster.known().mark_moved(&cluster.datanodes[0].uuid, id, cluster.now);
+    stall(&mut cluster, 5);
+    assert_eq!(cluster.status().pending_deletions, 1);
+    for op in cluster.uncommitted.take().unwrap() {
+        cluster.manage(op);
+    }
+    assert_eq!(cluster.view().given_up().unwrap(), []);
+    assert!(!is_told_to_delete(&cluster, 0));
+
+    stall(&mut cluster, 5);
+    assert!(is_told_to_delete(&cluster, 0));
+    assert_eq!(cluster.view().given_up().unwrap().len(), 1);
+}
+
+#[test]
 fn a_replica_that_may_vanish_is_copied_if_the_other_one_leaves() {
     let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
     stall(&mut cluster, 10);
