@@ -386,7 +386,7 @@ fn publish(
     let eta_seconds = (left.is_finite() && rate > 0.0).then_some(left as u64);
     let progress = Progress {
         rows_done: base.rows,
-        rows_total: estimated,
+        rows_total: estimated.max(base.rows),
         percent: percent(base.rows, estimated),
         rows_per_second: rate as u64,
         eta_seconds,
