@@ -2,11 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use metafs_admin_api::PolicyInUse;
 use metafs_crds::{MetadataClusterStatus, condition};
 use tracing::level_filters::LevelFilter;
 
 use super::condition::{ConditionValue, find_condition};
 use super::dropped_settings;
+use crate::build::datanodes::{VALIDATION, validates};
 use crate::events::ClusterEvent;
 use crate::validate::ValidatedCluster;
 use crate::view::View;
@@ -62,7 +64,26 @@ fn harmful_values(cluster: &ValidatedCluster, view: &View) -> Option<ConditionVa
              over racks. Correct the name, or label the nodes."
         )
     }));
+    warnings.extend(unrepairable_policy(cluster, view).map(|name| {
+        format!(
+            "spec.dataNodes.hdfsSite: DataNodes cannot rebuild lost blocks of files with the \
+             erasure coding policy {name}, because Hadoop's validation needs two data blocks. Set \
+             {VALIDATION} to \"false\" there, or rewrite these files with replication. {}",
+            PolicyInUse::DELETED_FILES_COUNT
+        )
+    }));
     (!warnings.is_empty()).then(|| ConditionValue::new(true, "HarmfulValue", warnings.join(" ")))
+}
+
+/// A policy in use whose repairs fail on the operator's DataNodes.
+///
+/// The user must turn the validation off, because that restarts all DataNodes and takes a safeguard
+/// from the other policies.
+fn unrepairable_policy<'a>(cluster: &ValidatedCluster, view: &'a View) -> Option<&'a str> {
+    cluster.datanodes.as_ref().filter(|own| validates(&own.spec))?;
+    let datanodes = view.datanodes.as_ref().filter(|own| own.nodes_in_set().next().is_some())?;
+    let policies = &datanodes.leader()?.redundancy.as_ref()?.policies;
+    policies.iter().find(|policy| policy.data == 1).map(|policy| policy.name.as_str())
 }
 
 /// The word in the place of the level, if a log filter has no level for all modules.
@@ -98,8 +119,12 @@ fn spread(view: &View) -> Option<ConditionValue> {
 
 #[cfg(test)]
 mod tests {
+    use metafs_crds::DataNodes;
+
     use super::*;
+    use crate::decide::datanodes::tests::{simulator, spec};
     use crate::decide::simulator::{Simulator, name};
+    use crate::validate::tests::valid;
 
     #[test]
     fn voters_are_spread_unless_one_node_has_their_majority() {
@@ -114,6 +139,28 @@ mod tests {
             let mut view = Simulator::new(voters).view();
             view.scheduling.nodes = (0..).map(name).zip(nodes.chars().map(String::from)).collect();
             assert_eq!(spread(&view).map(|value| value.reason).as_deref(), reason, "{nodes}");
+        }
+    }
+
+    #[test]
+    fn a_policy_with_one_data_block_gets_a_warning_while_the_pods_validate() {
+        for (data, pods, value, warns) in [
+            (1, 3, None, true),
+            (1, 3, Some(" TRUE"), true),
+            (1, 3, Some("false"), false),
+            (1, 0, None, false),
+            (2, 3, None, false),
+        ] {
+            let mut known = simulator::Simulator::ready(3).view();
+            known.nodes.truncate(pods);
+            let policy = PolicyInUse { id: 64, name: "RS".into(), data, parity: 1 };
+            simulator::leader(&mut known).redundancy.get_or_insert_default().policies.push(policy);
+            let view = View { datanodes: Some(known), ..Simulator::new(3).view() };
+            let mut declared = DataNodes::default();
+            declared.hdfs_site.extend(value.map(|value| (VALIDATION.into(), value.into())));
+            let warning = harmful_values(&valid(spec(declared)), &view);
+            let is_named = warning.is_some_and(|own| own.message.contains("policy RS, because"));
+            assert_eq!(is_named, warns, "{data} {pods} {value:?}");
         }
     }
 

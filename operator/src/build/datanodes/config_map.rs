@@ -23,6 +23,8 @@ use crate::validate::pools::Pool;
 pub const PASSWD: &str = "passwd";
 /// Environment variable with the name of the pod.
 pub const POD_NAME: &str = "POD_NAME";
+/// The property that makes a DataNode check the erasure-coded blocks that it rebuilds.
+pub const VALIDATION: &str = "dfs.datanode.ec.reconstruction.validation";
 
 const LOG4J: &str = "\
 log4j.rootLogger=INFO, stderr
@@ -50,7 +52,7 @@ pub fn build(
     // A DataNode runs while one disk works. Unlike 1, the value -1 is valid with a single disk.
     hdfs.push(property("dfs.datanode.failed.volumes.tolerated", "-1"));
     // A wrongly rebuilt block has valid checksums, so nothing else would notice it (HDFS-15240).
-    hdfs.push(property("dfs.datanode.ec.reconstruction.validation", "true"));
+    hdfs.push(property(VALIDATION, "true"));
     if cluster.datanode_metrics {
         hdfs.push(property("hadoop.prometheus.endpoint.enabled", "true"));
     }
@@ -87,6 +89,11 @@ pub fn build(
         binary_data: truststore.map(|store| [(TRUSTSTORE.to_owned(), ByteString(store))].into()),
         ..ConfigMap::default()
     }
+}
+
+/// Whether [`VALIDATION`] is on. Hadoop takes any other word than `true` for its default, which is off.
+pub fn validates(spec: &DataNodes) -> bool {
+    spec.hdfs_site.get(VALIDATION).is_none_or(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
 /// Hash of the properties that require a restart. The list of servers is not among them. Nor are

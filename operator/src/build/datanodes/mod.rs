@@ -6,7 +6,7 @@ mod pod;
 #[cfg(test)]
 mod tests;
 
-pub use config_map::restart_hash;
+pub use config_map::{VALIDATION, restart_hash, validates};
 
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Service};

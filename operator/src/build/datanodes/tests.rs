@@ -117,6 +117,18 @@ fn a_datanode_survives_failed_disks_unless_the_user_sets_a_limit() {
     }
 }
 
+/// HDFS-15240.
+#[test]
+fn a_datanode_validates_rebuilt_blocks_unless_the_user_turns_that_off() {
+    let name = "dfs.datanode.ec.reconstruction.validation";
+    for (datanodes, value) in [(DataNodes::default(), true), (with_property(name, "false"), false)]
+    {
+        let site = config_file(datanodes, "hdfs-site.xml");
+        let last = site.lines().rfind(|line| line.contains(name)).expect(name);
+        assert!(last.contains(&format!("<value>{value}</value>")), "{last}");
+    }
+}
+
 #[test]
 fn java_gets_a_bounded_number_of_files_and_half_of_the_memory_limit() {
     // A test can neither raise its limit of open files nor choose its cgroup.
