@@ -1,5 +1,6 @@
 //! Decides what a group needs next, and how urgently.
 
+use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::Service;
 
 use super::{Group, Indices, Spread};
@@ -45,6 +46,9 @@ impl Group {
             let (holder, crowding) = self.most_crowded(holders, spread)?;
             return Some(match crowding.shares_datanode {
                 _ if holder.standing.is_stale => (Work::Wait, Priority::Misplaced),
+                true if self.depends_on_one_datanode(holders) => {
+                    (Work::Copy(holder.index()), Priority::LastReplica)
+                }
                 true => (Work::Copy(holder.index()), Priority::Low),
                 false => (Work::Move(holder.index()), Priority::Misplaced),
             });
@@ -56,11 +60,21 @@ impl Group {
             lacking.without(lost).iter().next().map_or(Work::Wait, Work::Copy)
         };
         let priority = match present.count().saturating_sub(self.needed()) {
-            0 => Priority::LastReplica,
+            spare if spare == 0 || self.depends_on_one_datanode(holders) => Priority::LastReplica,
             spare if spare * 3 <= usize::from(self.striping.parity) => Priority::VeryLow,
             _ => Priority::Low,
         };
         Some((work, priority))
+    }
+
+    /// Whether a DataNode has several indices, and too few would be left without it.
+    fn depends_on_one_datanode(&self, holders: &[Holder]) -> bool {
+        holders.iter().enumerate().any(|(at, lost)| {
+            let is_left =
+                |own: &Holder, part: &Block| own.datanode != lost.datanode && own.counts(part);
+            holders[..at].iter().any(|own| own.datanode == lost.datanode)
+                && self.indices(holders, is_left).count() < self.needed()
+        })
     }
 
     /// The indices that need a replica in service.

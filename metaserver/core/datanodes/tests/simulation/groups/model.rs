@@ -134,7 +134,10 @@ impl Cluster {
         assert!(listed.len() >= needed, "too few sources");
         assert!(listed.iter().all(|at| internal(group, *at).length > 0), "an empty source");
         assert!(targets.len() <= lost.len(), "a spare target would get wrong bytes");
-        assert_ne!(targets.len(), usize::from(striping.data), "the validation would fail");
+        // With one data block, users must turn the validation off.
+        if striping.data > 1 {
+            assert_ne!(targets.len(), usize::from(striping.data), "the validation would fail");
+        }
         let answers = |own: &&(u8, usize)| self.datanodes[own.1].serves(internal(group, own.0));
         if sources.iter().filter(answers).count() >= needed {
             for (index, target) in lost.into_iter().zip(&targets) {

@@ -40,6 +40,32 @@ fn as_many_lost_indices_as_data_blocks_take_two_orders() {
 }
 
 #[test]
+fn the_narrowest_and_the_widest_policies_regain_all_their_parity() {
+    for (data, parity) in [(1, 1), (1, 3), (2, 14), (15, 1)] {
+        let mut cluster = Cluster::new(usize::from(data + parity));
+        let first = Vec::from_iter(0..usize::from(data));
+        let id = cluster.begin_group_of(Striping { data, parity, ..STRIPING }, &first);
+        cluster.finish_group(id, 1024 * u64::from(data), &Vec::from_iter((0..).zip(first)));
+        cluster.run(60);
+        assert!(cluster.datanodes.iter().all(|own| own.disk.len() == 1), "{data}-{parity}");
+        assert_eq!(counts(&cluster), GroupCounts::default(), "{data}-{parity}");
+    }
+}
+
+#[test]
+fn a_group_that_depends_on_one_datanode_is_urgent() {
+    let cases: [(&[usize], u64); 3] =
+        [(&[0, 0, 1, 1, 2], 0), (&[0, 0, 0, 1, 2], 1), (&[0, 0, 1, 2], 1)];
+    for (datanodes, urgent) in cases {
+        let mut cluster = Cluster::new(3);
+        let id = cluster.begin_group(&[0, 1, 2]);
+        cluster.finish_group(id, FULL, &Vec::from_iter((0..).zip(datanodes.iter().copied())));
+        cluster.run(3);
+        assert_eq!(counts(&cluster).last_replica, urgent, "{datanodes:?}");
+    }
+}
+
+#[test]
 fn a_short_group_neither_lacks_nor_keeps_empty_blocks() {
     let mut cluster = Cluster::new(5);
     let id = cluster.write_group(10, &[0, 1, 2, 3, 4]);
