@@ -15,6 +15,7 @@ mod deletions;
 mod first_reports;
 mod forecast;
 mod given_up;
+mod group_parts;
 mod groups;
 mod held;
 mod losses;
@@ -498,7 +499,7 @@ impl Manager {
         self.internal_deletions = self.internal_deletions.min(ordered as u64);
         let groups = self.group_counts(is_behind);
         let mut state = self.datanodes.state.write();
-        self.topology.publish(&mut state, round.now);
+        self.topology.publish(&mut state, is_settled, round.now);
         let status = BlocksStatus {
             under_replicated: under_replicated.len(),
             missing: missing.len(),

@@ -8,9 +8,11 @@ use metafs_namespace::settings::Service;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::striping::row_id;
 
+use super::group_parts::{in_pipeline, needed_by_writer};
 use super::round::Round;
 use crate::Datanodes;
 use crate::block_set::BlockSet;
+use crate::rules::groups::Group;
 use crate::rules::{self, Holder, Standing};
 use crate::state::State;
 use crate::storage_numbers::ByStorage;
@@ -39,6 +41,12 @@ pub(super) struct Topology {
     /// The UUIDs of the DataNodes that wait for the next search.
     changed: BTreeSet<String>,
     search: Option<Search>,
+    /// The groups that have a writer. They need DataNodes on which no search finds them yet.
+    open_groups: BlockSet,
+    /// A check of all blocks has ended, so `open_groups` is complete.
+    knows_open_groups: bool,
+    /// The open groups that a change of the DataNodes may concern.
+    due_groups: BlockSet,
 }
 
 impl Topology {
@@ -94,6 +102,11 @@ impl Topology {
 
     fn next_search(&mut self, state: &State, round: &Round) -> Option<Search> {
         let datanodes = std::mem::take(&mut self.changed);
+        if !datanodes.is_empty() {
+            self.due_groups.insert_all(&self.open_groups);
+            let changed = self.leaving.iter_mut().filter(|(uuid, _)| datanodes.contains(*uuid));
+            changed.for_each(|(_, blocks)| blocks.insert_all(&self.open_groups));
+        }
         let known = datanodes.iter().filter_map(|uuid| Some((uuid, state.datanodes.get(uuid)?)));
         let storages = known.flat_map(|(uuid, datanode)| {
             let leaving = self.leaving.contains_key(uuid).then(|| uuid.clone());
@@ -106,6 +119,7 @@ impl Topology {
 
     /// Adds some blocks of changed DataNodes to `found`, or to `lost` if the DataNodes are dead.
     pub fn search(&mut self, datanodes: &Datanodes, found: &mut BlockSet, lost: &mut BlockSet) {
+        found.insert_all(&std::mem::take(&mut self.due_groups));
         let (mut on_live, mut on_dead) = (Vec::new(), Vec::new());
         for _ in 0..SLICES {
             let Some(search) = self.search.take() else { return };
@@ -151,6 +165,14 @@ impl Topology {
         stored: Option<&StoredBlock>,
         holders: &[Holder],
     ) -> bool {
+        let row = stored.map(|own| &own.block);
+        let row = row.filter(|row| row.is_being_written() && row.recovery.is_none());
+        let open_group = row.and_then(|row| Some((row, Group::of(row)?)));
+        self.open_groups.set(id, open_group.is_some());
+        let awaited = open_group
+            .filter(|_| !self.leaving.is_empty())
+            .map(|(row, group)| needed_by_writer(&in_pipeline(state, round, row, holders), group))
+            .unwrap_or_default();
         let mut needs_any = false;
         for (uuid, blocks) in &mut self.leaving {
             let mut own = holders.iter().filter(|holder| state.uuid(holder) == uuid);
@@ -164,6 +186,7 @@ impl Topology {
                 );
                 rules::needs(&stored.block, enough, holders, holder)
             });
+            let needs = needs || awaited.contains(&uuid.as_str());
             blocks.set(id, needs);
             needs_any |= needs;
         }
@@ -191,7 +214,11 @@ impl Topology {
     }
 
     /// Marks the leaving DataNodes that no block needs any more.
-    pub fn publish(&self, state: &mut State, now: Instant) {
+    ///
+    /// `is_settled`: the checks cover all blocks.
+    pub fn publish(&mut self, state: &mut State, is_settled: bool, now: Instant) {
+        self.knows_open_groups |= is_settled;
+        let knows_writers = self.knows_open_groups || state.replicas.groups() == 0;
         for (uuid, blocks) in &self.leaving {
             let Some(datanode) = state.datanodes.get_mut(uuid) else { continue };
             let standing = datanode.standing(now);
@@ -202,6 +229,7 @@ impl Topology {
                 self.lacking.iter().filter(|((own, _), ids)| own == uuid && !ids.is_empty());
             datanode.orders.awaited_types = lacking.map(|((_, lacking), _)| *lacking).collect();
             datanode.orders.is_drained = is_known
+                && knows_writers
                 && blocks.is_empty()
                 && !self.is_searching_for(uuid)
                 && self.known.get(uuid) == Some(&(standing, datanode.registered));

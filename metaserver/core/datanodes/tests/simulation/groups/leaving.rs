@@ -74,3 +74,40 @@ fn an_open_group_holds_up_a_decommission_and_the_maintenance_that_would_fail_its
     cluster.run(15);
     assert_eq!([0, 2].map(|at| admin_state(&cluster, at)), [Decommissioned, InMaintenance]);
 }
+
+#[test]
+fn a_writer_keeps_the_datanodes_that_have_got_no_byte_yet() {
+    let mut cluster = Cluster::new(9);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    cluster.run(3);
+    cluster.set_service(&[4, 8], Service::Decommission);
+    cluster.set_service(&[2, 3], Service::Maintenance);
+    let states = |cluster: &Cluster| [2, 4, 8].map(|at| admin_state(cluster, at));
+    for next_leader in [1, 2] {
+        cluster.run(20);
+        assert_eq!(states(&cluster), [EnteringMaintenance, Decommissioning, Decommissioned]);
+        cluster.elect(next_leader);
+    }
+    cluster.finish_group(id, 10, &[(0, 0), (3, 3), (4, 4)]);
+    cluster.run(30);
+    assert_eq!(states(&cluster), [InMaintenance, Decommissioned, Decommissioned]);
+}
+
+#[test]
+fn restarted_datanodes_of_an_open_group_do_not_allow_a_further_maintenance() {
+    let mut cluster = Cluster::new(5);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    let group = cluster.stored(id).unwrap().block.block;
+    for (index, datanode) in (0..).zip(&mut cluster.datanodes) {
+        datanode.store(replica(internal(group, index), ReplicaState::BeingWritten));
+    }
+    for (at, expected) in [InMaintenance, InMaintenance, EnteringMaintenance].iter().enumerate() {
+        cluster.run(5);
+        cluster.set_service(&[at], Service::Maintenance);
+        cluster.run(5);
+        assert_eq!(admin_state(&cluster, at), *expected, "{at}");
+        cluster.datanodes[at].kill();
+        cluster.datanodes[at].is_down = false;
+        cluster.set_service(&[at], Service::InService);
+    }
+}

@@ -294,6 +294,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let mut block = self.next_block(pool)?;
         if striping.is_some() {
             block.id = GroupId::numbered(block.id).get();
+            // Its writer needs the DataNodes before any of them has reported it.
+            self.block_changes.blocks.push(block.id);
         }
         let tier = StoragePolicy::of_chain(file.ancestors.iter().chain([&file.inode]).rev())
             .unwrap_or_default()

@@ -1,0 +1,91 @@
+//! Lists the internal blocks on which a group relies, including those that a writer has yet to send.
+
+use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::settings::Service;
+
+use super::round::Round;
+use crate::ReplicaState;
+use crate::rules::groups::{Group, Place};
+use crate::rules::{Condition, Holder, Standing};
+use crate::state::State;
+
+/// An internal block that has its data, or gets it from a writer.
+pub(super) struct Part<'a> {
+    pub place: Place<'a>,
+    is_live: bool,
+    is_stale: bool,
+    service: Service,
+    /// It is being deleted, or its writer has lost it.
+    is_given_up: bool,
+}
+
+impl Part<'_> {
+    pub fn serves(&self) -> bool {
+        self.is_live && !self.is_given_up
+    }
+
+    pub fn stays(&self) -> bool {
+        self.serves() && self.service != Service::Decommission
+    }
+
+    pub fn stays_or_returns(&self) -> bool {
+        self.stays() || (!self.is_live && self.service == Service::Maintenance)
+    }
+}
+
+pub(super) fn reported<'a>(
+    state: &'a State,
+    group: Group,
+    is_open: bool,
+    holders: &'a [Holder],
+) -> Vec<Part<'a>> {
+    let usable = holders.iter().filter(|own| match group.condition(own) {
+        Condition::Outdated => false,
+        _ if is_open => own.replica.state != ReplicaState::Damaged,
+        condition => condition != Condition::Corrupt && group.part(own).length > 0,
+    });
+    let parts = usable.map(|own| Part {
+        place: Place { datanode: state.uuid(own), rack: &own.standing.rack, index: own.index() },
+        is_live: own.standing.is_live,
+        is_stale: own.standing.is_stale,
+        service: own.standing.service,
+        is_given_up: own.may_vanish(),
+    });
+    parts.collect()
+}
+
+/// A DataNode reports neither a block without bytes nor a new stamp, so the pipeline decides. But
+/// an idle writer does not notice that a DataNode has restarted. Only the replica shows that.
+pub(super) fn in_pipeline<'a>(
+    state: &'a State,
+    round: &Round,
+    row: &'a FileBlock,
+    holders: &[Holder],
+) -> Vec<Part<'a>> {
+    let parts = (0..u8::MAX).zip(row.pipeline.iter().flatten()).filter_map(|(index, target)| {
+        let datanode = state.datanodes.get(&target.datanode)?;
+        let Standing { is_live, is_stale, service, .. } = datanode.standing(round.now);
+        let is_target = |own: &&Holder| own.index() == index && state.uuid(own) == target.datanode;
+        let is_given_up = match holders.iter().find(is_target).map(|own| own.replica.state) {
+            Some(own) => !matches!(own, ReplicaState::BeingWritten | ReplicaState::Finalized),
+            None => datanode.storages.get(&target.storage)?.number.is_none(),
+        };
+        let place = Place { datanode: &target.datanode, rack: &datanode.rack, index };
+        Some(Part { place, is_live, is_stale, service, is_given_up })
+    });
+    parts.collect()
+}
+
+/// The UUIDs of the leaving DataNodes that must wait for the writer of a group. It replaces no
+/// DataNode, not even one that has got no byte yet.
+pub(super) fn needed_by_writer<'a>(pipeline: &[Part<'a>], group: Group) -> Vec<&'a str> {
+    let serving = || pipeline.iter().filter(|own| own.serves());
+    let staying = serving().filter(|own| own.service == Service::InService && !own.is_stale);
+    let would_fail = staying.count() < usize::from(group.striping.data);
+    let needed = serving().filter(|own| match own.service {
+        Service::InService => false,
+        Service::Maintenance => would_fail,
+        Service::Decommission => true,
+    });
+    needed.map(|own| own.place.datanode).collect()
+}
