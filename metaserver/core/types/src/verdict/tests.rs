@@ -71,6 +71,12 @@ fn a_cluster_within_all_limits_is_healthy() {
 }
 
 #[test]
+fn a_policy_that_lacks_datanodes_or_racks_is_a_problem() {
+    let changes = json!({"vitals": {"policyShortages": ["Too few."]}});
+    assert_eq!(with_leader(changes), [ErasureCodingTooWide]);
+}
+
+#[test]
 fn the_worst_problem_comes_first_in_any_order_of_the_servers() {
     let changes = json!({
         "diskFreeBytes": 19 * GIB, "vitals": {"storage": {"dead": 1, "blocks": {"missing": 2}}},

@@ -1,6 +1,11 @@
 //! Files with the policy RS-6-3.
 
-use metafs_namespace::{Format, Mutation};
+use std::time::{Duration, Instant};
+
+use metafs_datanodes::{Heartbeat, Manager, Progress, StorageReport};
+use metafs_frontend::Backend;
+use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::{Format, Mutation, View};
 use metafs_rpc::proto::hdfs::ReportBadBlocksRequestProto;
 use metafs_rpc::proto::hdfs::namenode::{GetBlocksRequestProto, GetBlocksResponseProto};
 
@@ -98,6 +103,35 @@ fn a_damaged_block_leaves_the_locations_together_with_its_index() {
     let blocks = vec![LocatedBlockProto { b: internal(&group, 1), locs, ..Default::default() }];
     client.call("reportBadBlocks", &ReportBadBlocksRequestProto { blocks }).message::<()>();
     assert_indices(&locations(&mut client, "/f", 0, CELL).blocks[0], &datanodes, &[0, 6, 7, 8]);
+}
+
+/// HDFS-16566.
+#[test]
+fn a_repair_excludes_an_index_that_exists_and_is_no_source() {
+    let server = start();
+    let (_, group, mut datanodes) = closed_group(&server);
+    datanodes[8].report(&internal(&group, 8), BlockStatus::Deleted);
+    let stale = datanodes.remove(6);
+    let report = StorageReport { storage: stale.storage().storage_uuid, ..Default::default() };
+    let heartbeat = Heartbeat { storages: vec![report], ..Default::default() };
+    let uuid = &stale.registration.datanode_id.datanode_uuid;
+    let long_ago = Instant::now().checked_sub(Duration::from_secs(40)).unwrap();
+    server.backend.shared_datanodes().heartbeat(uuid, heartbeat, long_ago).unwrap();
+
+    let backend: &dyn Backend = &*server.backend;
+    let mut manager = Manager::new(server.backend.shared_datanodes(), 1, Instant::now());
+    let mut repairs = (1..20).filter_map(|seconds| {
+        let progress = Progress { applied: backend.state_id(), backed_up: None };
+        let now = Instant::now() + Duration::from_secs(seconds);
+        let rows = server.backend.copy_of_rows();
+        manager.step(&View::new(&rows).unwrap(), BlockChanges::default(), progress, now).unwrap();
+        let mut commands = datanodes.iter_mut().flat_map(|own| own.heartbeat().cmds);
+        commands.find_map(|command| command.blk_ec_reconstruction_cmd)
+    });
+    let repair = repairs.next().unwrap().block_ec_reconstructioninfo.remove(0);
+    assert_eq!(repair.live_block_indices, [0, 1, 7]);
+    assert_eq!(repair.exclude_reconstructed_indices(), [6]);
+    assert_eq!(repair.target_dn_infos.datanodes.len(), 1);
 }
 
 #[test]

@@ -17,6 +17,8 @@ import java.util.Set;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.protocol.ErasureCodingPolicy;
+import org.apache.hadoop.io.erasurecode.ECSchema;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -84,6 +86,21 @@ class ZonesTest {
     String more = Client.send(client.fs.append(path), markers.make("append"));
     more += Client.send(client.fs.append(path), markers.make("append within a block"));
     client.expect("/zone/changed", blocks.substring(0, 8192) + more);
+  }
+
+  @Test
+  @Order(1)
+  void aStripedFileIsEncryptedToo() throws Exception {
+    // The one DataNode suffices only for one data block.
+    ErasureCodingPolicy policy = new ErasureCodingPolicy(new ECSchema("rs", 1, 1), 1024);
+    client.fs.addErasureCodingPolicies(new ErasureCodingPolicy[] {policy});
+    client.fs.enableErasureCodingPolicy(policy.getName());
+    client.createZone("/striped", "two");
+    client.fs.setErasureCodingPolicy(new Path("/striped"), policy.getName());
+    writeAndRead("/striped/file");
+    assertNotEquals(client.read("/striped/file"), client.read(RAW + "/striped/file"));
+    assertThat(Web.call("GET", "/ui/api/entry?path=/striped/file", null).succeeds())
+        .contains("\"erasureCoding\":\"RS-1-1-1k\"");
   }
 
   @Test
