@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{ContainerStatus, Pod};
 use k8s_openapi::jiff::Timestamp;
 use metafs_crds::DataNodes;
 use serde::{Deserialize, Serialize};
@@ -22,8 +22,11 @@ pub struct Trial {
     /// The last value that has worked, as in the next field.
     image: String,
     hdfs_site: BTreeMap<String, String>,
-    /// The pods that were ready before. The others may crash for reasons of their own.
+    /// The pods that were ready before.
     working: BTreeSet<String>,
+    /// The pods that failed with the former values too, so their failures say nothing.
+    #[serde(default)]
+    broken: BTreeSet<String>,
     /// What has happened to a pod with the new values.
     failure: Option<String>,
 }
@@ -43,11 +46,12 @@ impl Trial {
             image: before.image.clone(),
             hdfs_site: before.hdfs_site.clone(),
             working: BTreeSet::new(),
+            broken: names(pods, is_broken).collect(),
             failure: None,
         });
         trial.failure.take_if(|_| !is_same);
-        let ready = pods.iter().filter(|pod| is_ready(pod));
-        trial.working.extend(ready.filter_map(|pod| pod.metadata.name.clone()));
+        trial.working.extend(names(pods, is_ready));
+        trial.broken.retain(|name| !trial.working.contains(name));
         let differs = trial.image != new.image || trial.hdfs_site != new.hdfs_site;
         (differs && !trial.working.is_empty()).then_some(trial)
     }
@@ -72,9 +76,9 @@ impl Trial {
         if new.clone().any(is_ready) {
             return None;
         }
-        let has_worked =
-            |pod: &&Pod| pod.metadata.name.iter().any(|name| self.working.contains(name));
-        let failure = new.filter(has_worked).find_map(|pod| failure(pod, now));
+        // An added DataNode counts too, because no other one restarts while it is down.
+        let counts = |pod: &&Pod| pod.metadata.name.iter().any(|name| !self.broken.contains(name));
+        let failure = new.filter(counts).find_map(|pod| failure(pod, now));
         Some(Self { failure, ..self })
     }
 
@@ -89,6 +93,20 @@ impl Trial {
     }
 }
 
+fn names(pods: &[Pod], test: fn(&Pod) -> bool) -> impl Iterator<Item = String> {
+    pods.iter().filter(move |pod| test(pod)).filter_map(|pod| pod.metadata.name.clone())
+}
+
+fn is_broken(pod: &Pod) -> bool {
+    !is_ready(pod)
+        && main_container(pod).is_some_and(|own| own.restart_count > 0 || pull_error(own).is_some())
+}
+
+fn pull_error(container: &ContainerStatus) -> Option<&String> {
+    let reason = container.state.as_ref()?.waiting.as_ref()?.reason.as_ref();
+    reason.filter(|reason| reason.contains("Image"))
+}
+
 fn is_ready(pod: &Pod) -> bool {
     let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
     conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True")
@@ -101,8 +119,8 @@ fn failure(pod: &Pod, now: Timestamp) -> Option<String> {
         if let Some(crash) = crash_error(container) {
             return Some(format!("{name} did not start: {crash}"));
         }
-        let reason = container.state.as_ref()?.waiting.as_ref()?.reason.as_ref()?;
-        (reason.contains("Image") && age >= PULL_SECONDS)
+        let reason = pull_error(container)?;
+        (age >= PULL_SECONDS)
             .then(|| format!("{name} could not get the image {} ({reason}).", container.image))
     })
 }
@@ -131,6 +149,11 @@ mod tests {
         pod(hash, "good", json!({"containerStatuses": [container]}))
     }
 
+    fn named(name: &str, mut pod: Pod) -> Pod {
+        pod.metadata.name = Some(name.into());
+        pod
+    }
+
     fn spec(image: &str, handlers: &str) -> DataNodes {
         let hdfs_site = [("dfs.datanode.handler.count".into(), handlers.into())].into();
         DataNodes { image: image.into(), hdfs_site, ..DataNodes::default() }
@@ -140,15 +163,15 @@ mod tests {
     fn a_typo_is_taken_back_until_it_is_changed() {
         let (good, typo, now) = (spec("good", "20"), spec("good", "2O"), Timestamp::UNIX_EPOCH);
         assert_eq!(Trial::begin(None, &typo, &good, &[crashed("old", 9)]), None);
-        let trial = Trial::begin(None, &good, &typo, &[ready("old")]).unwrap();
+        let before = [ready("old"), named("dn-0", crashed("old", 9))];
+        let trial = Trial::begin(None, &good, &typo, &before).unwrap();
         let after = |pods: &[Pod]| trial.clone().observe(pods, ("good", "new"), now);
         assert_eq!(
             after(&[ready("old"), crashed("old", 9), crashed("new", 1)]),
             Some(trial.clone())
         );
         assert_eq!(after(&[crashed("new", 3), ready("new")]), None);
-        let mut was_broken = crashed("new", 9);
-        was_broken.metadata.name = Some("dn-0".into());
+        let was_broken = named("dn-0", crashed("new", 9));
         assert_eq!(after(&[was_broken]), Some(trial.clone()));
 
         let failed = after(&[ready("old"), crashed("new", 3)]).unwrap();
@@ -163,6 +186,17 @@ mod tests {
             Some(trial)
         );
         assert_eq!(Trial::begin(Some(failed), &typo, &good, &[]), None);
+    }
+
+    #[test]
+    fn a_typo_is_taken_back_if_an_added_datanode_meets_it_first() {
+        let before = [ready("old"), named("starting", pod("old", "good", json!({})))];
+        for name in ["starting", "added"] {
+            let trial = Trial::begin(None, &spec("good", "20"), &spec("good", "2O"), &before);
+            let pods = [ready("old"), named(name, crashed("new", 3))];
+            let trial = trial.unwrap().observe(&pods, ("good", "new"), Timestamp::UNIX_EPOCH);
+            assert!(trial.unwrap().failure.is_some(), "{name}");
+        }
     }
 
     #[test]
