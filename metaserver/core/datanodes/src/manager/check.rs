@@ -40,7 +40,8 @@ impl Manager {
         self.first_reports.observe(id, stored, &holders, round.now);
         let tiered =
             stored.and_then(|own| self.backup.tiered_replicas(state, &own.block, &holders));
-        self.reserves.record(state, round, id, stored.filter(|_| tiered.is_none()), &holders);
+        let untiered = stored.filter(|_| tiered.is_none());
+        self.reserves.record(state, round, &self.topology.starts, id, untiered, &holders);
         self.copies.settle(state, id, stored, &holders);
         self.copies.await_pipeline(state, id, stored, &holders, round.now);
         for replica in replica_ids(id) {

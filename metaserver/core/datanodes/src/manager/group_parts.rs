@@ -1,13 +1,20 @@
 //! Lists the internal blocks on which a group relies, including those that a writer has yet to send.
 
+use std::collections::BTreeMap;
+
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::settings::Service;
+use metafs_types::striping::block_number;
 
 use super::round::Round;
 use crate::ReplicaState;
 use crate::rules::groups::{Group, Place};
 use crate::rules::{Condition, Holder, Standing};
 use crate::state::State;
+
+/// For the UUID of each DataNode, the number of the last block when this leader learnt of its
+/// latest registration.
+pub(super) type Starts = BTreeMap<String, u64>;
 
 /// An internal block that has its data, or gets it from a writer.
 pub(super) struct Part<'a> {
@@ -17,11 +24,17 @@ pub(super) struct Part<'a> {
     service: Service,
     /// It is being deleted, or its writer has lost it.
     is_given_up: bool,
+    /// Its writer has not connected yet, and may know only a former address of the DataNode.
+    is_doubtful: bool,
 }
 
 impl Part<'_> {
     pub fn serves(&self) -> bool {
         self.is_live && !self.is_given_up
+    }
+
+    pub fn surely_serves(&self) -> bool {
+        self.serves() && !self.is_doubtful
     }
 
     pub fn stays(&self) -> bool {
@@ -50,6 +63,7 @@ pub(super) fn reported<'a>(
         is_stale: own.standing.is_stale,
         service: own.standing.service,
         is_given_up: own.may_vanish(),
+        is_doubtful: false,
     });
     parts.collect()
 }
@@ -59,6 +73,7 @@ pub(super) fn reported<'a>(
 pub(super) fn in_pipeline<'a>(
     state: &'a State,
     round: &Round,
+    starts: &Starts,
     row: &'a FileBlock,
     holders: &[Holder],
 ) -> Vec<Part<'a>> {
@@ -66,12 +81,15 @@ pub(super) fn in_pipeline<'a>(
         let datanode = state.datanodes.get(&target.datanode)?;
         let Standing { is_live, is_stale, service, .. } = datanode.standing(round.now);
         let is_target = |own: &&Holder| own.index() == index && state.uuid(own) == target.datanode;
-        let is_given_up = match holders.iter().find(is_target).map(|own| own.replica.state) {
+        let replica = holders.iter().find(is_target).map(|own| own.replica.state);
+        let is_doubtful = replica.is_none()
+            && starts.get(&target.datanode).is_none_or(|last| block_number(row.block.id) <= *last);
+        let is_given_up = match replica {
             Some(own) => !matches!(own, ReplicaState::BeingWritten | ReplicaState::Finalized),
             None => datanode.storages.get(&target.storage)?.number.is_none(),
         };
         let place = Place { datanode: &target.datanode, rack: &datanode.rack, index };
-        Some(Part { place, is_live, is_stale, service, is_given_up })
+        Some(Part { place, is_live, is_stale, service, is_given_up, is_doubtful })
     });
     parts.collect()
 }
@@ -79,10 +97,10 @@ pub(super) fn in_pipeline<'a>(
 /// The UUIDs of the leaving DataNodes that must wait for the writer of a group. It replaces no
 /// DataNode, not even one that has got no byte yet.
 pub(super) fn needed_by_writer<'a>(pipeline: &[Part<'a>], group: Group) -> Vec<&'a str> {
-    let serving = || pipeline.iter().filter(|own| own.serves());
-    let staying = serving().filter(|own| own.service == Service::InService && !own.is_stale);
+    let sure = pipeline.iter().filter(|own| own.surely_serves());
+    let staying = sure.filter(|own| own.service == Service::InService && !own.is_stale);
     let would_fail = staying.count() < usize::from(group.striping.data);
-    let needed = serving().filter(|own| match own.service {
+    let needed = pipeline.iter().filter(|own| own.serves()).filter(|own| match own.service {
         Service::InService => false,
         Service::Maintenance => would_fail,
         Service::Decommission => true,

@@ -8,7 +8,7 @@ use metafs_namespace::settings::Service;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::striping::row_id;
 
-use super::group_parts::{in_pipeline, needed_by_writer};
+use super::group_parts::{Starts, in_pipeline, needed_by_writer};
 use super::round::Round;
 use crate::Datanodes;
 use crate::block_set::BlockSet;
@@ -33,6 +33,7 @@ struct Search {
 pub(super) struct Topology {
     /// The DataNodes at the last step, with the times of their registrations, by UUID.
     known: BTreeMap<String, (Standing, Instant)>,
+    pub starts: Starts,
     has_racks: bool,
     /// The blocks that need a DataNode that leaves, or that were not checked for it yet, by UUID.
     leaving: BTreeMap<String, BlockSet>,
@@ -70,7 +71,12 @@ impl Topology {
             }
         }
         let has_changed = !changed.is_empty();
+        let mut has_started = false;
         for (uuid, datanode, present) in changed {
+            if self.known.get(uuid).is_none_or(|(_, registered)| *registered != present.1) {
+                self.starts.insert(uuid.clone(), round.pool.last_block);
+                has_started = true;
+            }
             let before = self.known.insert(uuid.clone(), present.clone()).map(|(before, _)| before);
             let Standing { rack, service, is_live, .. } = present.0;
             let is_same = before
@@ -86,7 +92,11 @@ impl Topology {
                 self.changed.insert(uuid.clone());
             }
         }
+        if has_started {
+            self.due_groups.insert_all(&self.open_groups);
+        }
         if self.known.len() > state.datanodes.len() {
+            self.starts.retain(|uuid, _| state.datanodes.contains_key(uuid));
             self.known.retain(|uuid, _| state.datanodes.contains_key(uuid));
         }
         if self.search.is_none() {
@@ -171,7 +181,9 @@ impl Topology {
         self.open_groups.set(id, open_group.is_some());
         let awaited = open_group
             .filter(|_| !self.leaving.is_empty())
-            .map(|(row, group)| needed_by_writer(&in_pipeline(state, round, row, holders), group))
+            .map(|(row, group)| {
+                needed_by_writer(&in_pipeline(state, round, &self.starts, row, holders), group)
+            })
             .unwrap_or_default();
         let mut needs_any = false;
         for (uuid, blocks) in &mut self.leaving {

@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, FileBlock};
+use metafs_namespace::settings::Service;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::striping::{InternalId, MAX_WIDTH, row_id};
 use metafs_types::{Orphan, Orphans, RestoredBlocks};
@@ -45,6 +46,12 @@ impl Datanodes {
         let replication = block.replication(replication);
         let enough =
             rules::enough_to_leave(&block.block, replication, default_replication, &holders);
+        // The writer of a group also needs the DataNodes to which it has sent nothing yet.
+        let targets = block.pipeline.iter().flatten().filter(|_| block.striping.is_some());
+        let mut awaited = targets.filter_map(|target| state.datanodes.get(&target.datanode));
+        if awaited.any(|own| own.service != Service::InService && !own.orders.is_drained) {
+            return true;
+        }
         holders.iter().any(|holder| {
             rules::needs(block, enough, &holders, holder)
                 && state.storage(holder.storage).is_some_and(|(own, _)| !own.orders.is_drained)

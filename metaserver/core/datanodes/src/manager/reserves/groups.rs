@@ -3,7 +3,7 @@
 use metafs_namespace::blocks::FileBlock;
 
 use super::{Reserves, Round};
-use crate::manager::group_parts::{Part, in_pipeline, reported};
+use crate::manager::group_parts::{Part, Starts, in_pipeline, reported};
 use crate::rules::Holder;
 use crate::rules::groups::{Group, Margin};
 use crate::state::State;
@@ -17,14 +17,16 @@ impl Reserves {
         &mut self,
         state: &State,
         round: &Round,
+        starts: &Starts,
         (row, group): (&FileBlock, Group),
         holders: &[Holder],
     ) {
         let (id, is_open) = (group.id.get(), row.is_being_written());
-        let parts = if holders.is_empty() || (row.lost_from.is_some() && group.is_ruined(holders)) {
+        let is_void = holders.is_empty() && !(is_open && row.recovery.is_none());
+        let parts = if is_void || (row.lost_from.is_some() && group.is_ruined(holders)) {
             Vec::new()
         } else if row.has_targets() && !row.has_unknown_pipeline {
-            in_pipeline(state, round, row, holders)
+            in_pipeline(state, round, starts, row, holders)
         } else {
             reported(state, group, is_open, holders)
         };
@@ -38,7 +40,14 @@ impl Reserves {
             // With those of a DataNode that returns, each of these blocks may restore the group.
             self.last.set_all(id, parts.iter().map(|own| own.place.datanode));
         }
-        self.without_spare.set_all(id, serving.essential().filter(|_| is_readable));
+        let sure = is_open.then(|| margin(&parts, needed, Part::surely_serves));
+        let sure = sure.as_ref().unwrap_or(&serving);
+        if sure.is_enough() {
+            self.without_spare.set_all(id, sure.essential());
+        } else {
+            let all = parts.iter().filter(|own| is_readable && own.serves());
+            self.without_spare.set_all(id, all.map(|own| own.place.datanode));
+        }
         let expected = margin(&parts, needed, Part::stays_or_returns);
         let lacks = !is_open
             && is_readable

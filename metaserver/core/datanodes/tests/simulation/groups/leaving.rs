@@ -86,6 +86,8 @@ fn a_writer_keeps_the_datanodes_that_have_got_no_byte_yet() {
     for next_leader in [1, 2] {
         cluster.run(20);
         assert_eq!(states(&cluster), [EnteringMaintenance, Decommissioning, Decommissioned]);
+        let row = cluster.stored(id).unwrap().block;
+        assert!(cluster.known().holds_up_leaving(&row, 1, 3, cluster.now));
         cluster.elect(next_leader);
     }
     cluster.finish_group(id, 10, &[(0, 0), (3, 3), (4, 4)]);

@@ -63,6 +63,26 @@ fn restarts_use_up_the_spare_of_an_open_group_whose_writer_is_idle() {
 }
 
 #[test]
+fn a_datanode_that_may_have_moved_before_its_first_byte_is_no_spare() {
+    let mut cluster = Cluster::new(6);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    for at in [4, 3] {
+        assert_eq!(needed(&mut cluster, 5).1, [0; 0]);
+        cluster.datanodes[at].kill();
+        cluster.datanodes[at].is_down = false;
+    }
+    assert_eq!(needed(&mut cluster, 5).1, [0, 1, 2]);
+    // The next leader cannot tell which DataNodes have restarted.
+    cluster.elect(1);
+    assert_eq!(needed(&mut cluster, 20).1, [0, 1, 2, 3, 4]);
+    let group = cluster.stored(id).unwrap().block.block;
+    for (id, datanode) in (id..).zip(&mut cluster.datanodes[..4]) {
+        datanode.store(replica(Block { id, ..group }, ReplicaState::BeingWritten));
+    }
+    assert_eq!(needed(&mut cluster, 5).1, [0; 0]);
+}
+
+#[test]
 fn two_racks_are_too_few_for_a_group_to_survive_one() {
     let (mut cluster, _) = with_group(5);
     cluster.set_racks("aaabb");
