@@ -104,7 +104,8 @@ fn obstacle(view: &DataNodesView, nodes: &[&DataNodeView]) -> String {
     } else {
         format!(
             "The leader is copying their blocks. This cannot end while a file has more than \
-             {count} replicas. A file that is open for writing can delay it."
+             {count} replicas. A file that is open for writing can delay it: see \
+             `hdfs dfsadmin -listOpenFiles -blockingDecommission`."
         )
     }
 }
