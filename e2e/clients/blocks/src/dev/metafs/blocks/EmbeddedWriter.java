@@ -24,7 +24,9 @@ final class EmbeddedWriter implements Writer {
   public void call(String command) throws IOException {
     String[] words = command.split(" ");
     switch (words[0]) {
-      case "create" -> out = client.create(words[1], Integer.parseInt(words[2]));
+      case "create" ->
+          out = client.fs.create(
+              new Path(words[1]), false, 4096, Short.parseShort(words[2]), Client.BLOCK);
       case "append" -> out = client.fs.append(new Path(words[1]));
       case "append-block" -> out = client.fs.append(new Path(words[1]), true);
       case "write" ->

@@ -135,7 +135,7 @@ final class Workload {
   private void write(String path, String open) throws Exception {
     byte[] content = files.getOrDefault(path, new byte[0]);
     int flushed = content.length;
-    boolean mayOpenLater = cluster.isTiered && files.containsKey(path);
+    boolean mayOpenLater = true;
     try {
       writer.start();
       writer.call(open);
@@ -162,10 +162,19 @@ final class Workload {
     }
     interruptedWrites++;
     writer.kill();
-    recover(mayOpenLater ? rename(path) : path, content, flushed);
+    recover(mayOpenLater ? fence(path) : path, content, flushed);
   }
 
-  /** An unanswered append may still wait for its block. It must not open the file later. */
+  /** Makes an unanswered create or append fail if it takes effect later. Returns the file's path. */
+  private String fence(String path) throws Exception {
+    if (files.containsKey(path)) return rename(path);
+    Path file = new Path(path);
+    eventually(() -> {
+      if (!client.fs.exists(file)) client.fs.create(file, false, 4096, (short) 3, BLOCK).close();
+    });
+    return path;
+  }
+
   private String rename(String path) throws IOException {
     String next = "/" + name + "/" + changes;
     assertTrue(path, client.fs.rename(new Path(path), new Path(next)));
@@ -176,7 +185,6 @@ final class Workload {
   /** Closes a file. It must have all that was flushed, and may have more of what was written. */
   private void recover(String path, byte[] written, int flushed) throws Exception {
     Path file = new Path(path);
-    if (flushed == 0 && !files.containsKey(path) && !client.fs.exists(file)) return;
     eventually(() -> assertTrue(path + " is open", client.fs.recoverLease(file)));
     int length = (int) client.fs.getFileStatus(file).getLen();
     boolean isPadded = isStriped && length == flushed + Stripes.padded(written.length - flushed);
