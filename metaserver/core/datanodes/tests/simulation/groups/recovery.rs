@@ -1,15 +1,18 @@
 //! Open groups whose writers are gone.
 
+use metafs_datanodes::AdminState::{Decommissioning, EnteringMaintenance};
 use metafs_datanodes::losses::Premises;
 use metafs_datanodes::{Location, RecoveryCommand, ReplicaState};
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::BlockOp;
+use metafs_namespace::settings::Service;
 use metafs_namespace::{Mutation, Op};
 
 use super::model::{STRIPING, internal};
 use crate::clients::path;
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::datanode::{number, replica};
+use crate::scenarios::admin_state;
 
 const CELL: u64 = STRIPING.cell as u64;
 const DATA: usize = STRIPING.data as usize;
@@ -63,6 +66,18 @@ fn open_group(cells: &str) -> (Cluster, u64) {
     }
     cluster.run(2);
     (cluster, id)
+}
+
+#[test]
+fn a_group_that_awaits_its_recovery_keeps_its_datanodes() {
+    let (mut cluster, id) = open_group("11011");
+    cluster.datanodes[3..5].iter_mut().for_each(|own| own.kill());
+    cluster.revoke_lease(id);
+    cluster.set_service(&[0], Service::Decommission);
+    cluster.set_service(&[1], Service::Maintenance);
+    cluster.run(DEAD_AFTER + 5);
+    assert_eq!(cluster.closed_with(id), None);
+    assert_eq!([0, 1].map(|at| admin_state(&cluster, at)), [Decommissioning, EnteringMaintenance]);
 }
 
 #[test]
