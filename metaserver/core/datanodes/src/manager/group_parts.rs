@@ -82,11 +82,14 @@ pub(super) fn in_pipeline<'a>(
         let Standing { is_live, is_stale, service, .. } = datanode.standing(round.now);
         let is_target = |own: &&Holder| own.index() == index && state.uuid(own) == target.datanode;
         let replica = holders.iter().find(is_target).map(|own| own.replica.state);
-        let is_doubtful = replica.is_none()
-            && starts.get(&target.datanode).is_none_or(|last| block_number(row.block.id) <= *last);
+        // A DataNode names its storages only in its first heartbeat.
+        let storage = datanode.storages.get(&target.storage);
+        let may_have_moved =
+            || starts.get(&target.datanode).is_none_or(|last| block_number(row.block.id) <= *last);
+        let is_doubtful = replica.is_none() && (storage.is_none() || may_have_moved());
         let is_given_up = match replica {
             Some(own) => !matches!(own, ReplicaState::BeingWritten | ReplicaState::Finalized),
-            None => datanode.storages.get(&target.storage)?.number.is_none(),
+            None => storage.is_some_and(|own| own.number.is_none()),
         };
         let place = Place { datanode: &target.datanode, rack: &datanode.rack, index };
         Some(Part { place, is_live, is_stale, service, is_given_up, is_doubtful })

@@ -360,6 +360,7 @@ impl Manager {
         let postponed = &self.findings.postponed;
         let has_changed =
             self.datanodes.state.read_slice(|state| self.topology.update(state, round));
+        backlog.insert_all(&self.topology.take_due_groups());
         if self.recheck.is_due(postponed.len(), has_changed, round.now)
             || permissions != self.permissions
         {

@@ -129,7 +129,6 @@ impl Topology {
 
     /// Adds some blocks of changed DataNodes to `found`, or to `lost` if the DataNodes are dead.
     pub fn search(&mut self, datanodes: &Datanodes, found: &mut BlockSet, lost: &mut BlockSet) {
-        found.insert_all(&std::mem::take(&mut self.due_groups));
         let (mut on_live, mut on_dead) = (Vec::new(), Vec::new());
         for _ in 0..SLICES {
             let Some(search) = self.search.take() else { return };
@@ -150,6 +149,11 @@ impl Topology {
             lost.extend(on_dead.drain(..));
             self.search = next.map(|next| Search { next, ..search });
         }
+    }
+
+    /// Returns the open groups that must be checked again.
+    pub fn take_due_groups(&mut self) -> BlockSet {
+        std::mem::take(&mut self.due_groups)
     }
 
     pub fn is_searching(&self) -> bool {

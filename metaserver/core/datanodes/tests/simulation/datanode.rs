@@ -122,17 +122,7 @@ impl Cluster {
             return;
         }
         if !link.is_registered {
-            let registration = Registration {
-                uuid: uuid.clone(),
-                ip: [127, 0, 0, 1].into(),
-                host_name: number.to_string(),
-                data_port: 1,
-                http_port: 2,
-                https_port: 0,
-                rpc_port: 3,
-                version: "3.4.2".into(),
-            };
-            known.register(registration, self.now).unwrap();
+            known.register(registration(&uuid, number), self.now).unwrap();
             (link.is_registered, link.has_reported) = (true, false);
         }
         let (storage, kind, remaining) = (uuid.clone(), datanode.kind, datanode.remaining);
@@ -263,5 +253,18 @@ impl Cluster {
             }
         }
         let _ = self.apply(Op::Blocks(BlockOp::CommitRecovery(recovered)));
+    }
+}
+
+pub fn registration(uuid: &str, number: usize) -> Registration {
+    Registration {
+        uuid: uuid.into(),
+        ip: [127, 0, 0, 1].into(),
+        host_name: number.to_string(),
+        data_port: 1,
+        http_port: 2,
+        https_port: 0,
+        rpc_port: 3,
+        version: "3.4.2".into(),
     }
 }

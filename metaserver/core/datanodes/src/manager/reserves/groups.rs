@@ -22,7 +22,8 @@ impl Reserves {
         holders: &[Holder],
     ) {
         let (id, is_open) = (group.id.get(), row.is_being_written());
-        let is_void = holders.is_empty() && !(is_open && row.recovery.is_none());
+        let has_writer = is_open && row.recovery.is_none();
+        let is_void = holders.is_empty() && !has_writer;
         let parts = if is_void || (row.lost_from.is_some() && group.is_ruined(holders)) {
             Vec::new()
         } else if row.has_targets() && !row.has_unknown_pipeline {
@@ -45,7 +46,9 @@ impl Reserves {
         if sure.is_enough() {
             self.without_spare.set_all(id, sure.essential());
         } else {
-            let all = parts.iter().filter(|own| is_readable && own.serves());
+            // A writer may still use DataNodes that this leader does not know yet.
+            let is_useful = is_readable || has_writer;
+            let all = parts.iter().filter(|own| is_useful && own.serves());
             self.without_spare.set_all(id, all.map(|own| own.place.datanode));
         }
         let expected = margin(&parts, needed, Part::stays_or_returns);

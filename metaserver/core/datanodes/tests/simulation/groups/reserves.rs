@@ -6,8 +6,8 @@ use metafs_namespace::settings::Service;
 use metafs_types::Redundancy;
 
 use super::model::{STRIPING, with_group};
-use crate::cluster::{Cluster, DEAD_AFTER};
-use crate::datanode::replica;
+use crate::cluster::{Cluster, DEAD_AFTER, Server};
+use crate::datanode::{registration, replica};
 
 fn after(cluster: &mut Cluster, seconds: u32) -> Redundancy {
     cluster.run(seconds);
@@ -80,6 +80,24 @@ fn a_datanode_that_may_have_moved_before_its_first_byte_is_no_spare() {
         datanode.store(replica(Block { id, ..group }, ReplicaState::BeingWritten));
     }
     assert_eq!(needed(&mut cluster, 5).1, [0; 0]);
+}
+
+#[test]
+fn a_restarted_leader_keeps_each_datanode_of_a_writer_from_its_registration_on() {
+    let mut cluster = Cluster::new(5);
+    cluster.begin_group(&[0, 1, 2, 3, 4]);
+    cluster.datanodes.iter_mut().for_each(|own| own.kill());
+    cluster.servers[1] = Server::default();
+    cluster.elect(1);
+    for at in 0..5 {
+        let registration = registration(&cluster.datanodes[at].uuid, at);
+        cluster.known().register(registration, cluster.now).unwrap();
+        // Only the first heartbeat names the disks.
+        cluster.step(1);
+        cluster.datanodes[at].is_down = false;
+        cluster.heartbeat(at, 1, true);
+        assert_eq!(needed(&mut cluster, 20).1, Vec::from_iter(0..=at));
+    }
 }
 
 #[test]
