@@ -3,7 +3,7 @@
 //! Such a deletion is sent only when its row exists. A new leader does not rely on the replicas in
 //! the rows that it finds.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use metafs_namespace::blocks::given_up::GivenUp;
@@ -29,9 +29,9 @@ pub(super) struct Ledger {
     due: BTreeSet<GivenUp>,
     /// The replicas in the last proposal.
     proposed: Vec<GivenUp>,
-    /// The replicas whose rows are being removed. A proposal can commit after its timeout, so a new
-    /// deletion waits until such a row has gone and was written again.
-    removing: BTreeSet<GivenUp>,
+    /// The proposed changes that no view has shown yet. A proposal can commit after its timeout, so
+    /// each is repeated until it shows. Only then can the opposite change follow.
+    unseen: BTreeMap<GivenUp, bool>,
 }
 
 impl Ledger {
@@ -95,8 +95,7 @@ impl Ledger {
         let next = std::iter::from_fn(|| self.due.pop_first()).take(MAX_CHANGES).collect();
         let changes = self.compare(datanodes, view, next)?;
         self.proposed = changes.iter().map(|(replica, _)| replica.clone()).collect();
-        let removals = changes.iter().filter(|(_, needs_row)| !needs_row);
-        self.removing.extend(removals.map(|(replica, _)| replica.clone()));
+        self.unseen.extend(changes.iter().cloned());
         Ok((!changes.is_empty()).then_some(BlockOp::SetGivenUp(changes)))
     }
 
@@ -115,10 +114,11 @@ impl Ledger {
             replicas.iter().map(|replica| view.is_given_up(replica)).collect::<Result<_, _>>()?;
         let mut state = datanodes.state.write();
         for (replica, has_row) in replicas.into_iter().zip(rows) {
-            if !has_row {
-                self.removing.remove(&replica);
+            if self.unseen.get(&replica) == Some(&has_row) {
+                self.unseen.remove(&replica);
             }
-            match (needs_row(&state, &replica) && !self.removing.contains(&replica), has_row) {
+            let unseen = self.unseen.get(&replica).copied();
+            match (unseen.unwrap_or_else(|| needs_row(&state, &replica)), has_row) {
                 (true, true) => release(&mut state, &replica),
                 (false, false) => _ = self.known.remove(&replica),
                 (needs_row, _) => changes.push((replica, needs_row)),

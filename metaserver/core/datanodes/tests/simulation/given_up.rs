@@ -96,6 +96,24 @@ fn a_deletion_does_not_rely_on_a_record_whose_removal_may_still_commit() {
 }
 
 #[test]
+fn a_record_that_commits_after_the_end_of_its_order_is_removed() {
+    let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
+    cluster.uncommitted = Some(Vec::new());
+    stall(&mut cluster, 10);
+    assert_eq!(cluster.status().pending_deletions, 1);
+    cluster.datanodes[5].kill();
+    cluster.run(400);
+    assert_eq!(cluster.status().pending_deletions, 0);
+    for op in cluster.uncommitted.take().unwrap() {
+        cluster.manage(op);
+    }
+    assert_eq!(cluster.view().given_up().unwrap().len(), 1);
+    cluster.run(5);
+    assert_eq!(cluster.view().given_up().unwrap(), []);
+    assert!(cluster.holders(id).contains(&0));
+}
+
+#[test]
 fn a_replica_that_may_vanish_is_copied_if_the_other_one_leaves() {
     let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
     stall(&mut cluster, 10);
