@@ -134,6 +134,7 @@ impl Datanode {
         self.has_failed = false;
         self.keys_sent = None;
         (self.highest, self.hdfs_group_stamp) = (Counters::default(), 0);
+        self.orders.registered_after = None;
         self.orders.distrust();
     }
 

@@ -91,6 +91,8 @@ pub(crate) struct Orders {
     pub verifying_lease: Option<u64>,
     /// A decision waits until the DataNode is verified.
     pub needs_report: bool,
+    /// The number of the last block when the manager learnt of the DataNode's latest registration.
+    pub registered_after: Option<u64>,
     /// It leaves, and no block needs it.
     pub is_drained: bool,
     /// Number of blocks that need it while it leaves; `None` until they are found.

@@ -41,7 +41,7 @@ impl Manager {
         let tiered =
             stored.and_then(|own| self.backup.tiered_replicas(state, &own.block, &holders));
         let untiered = stored.filter(|_| tiered.is_none());
-        self.reserves.record(state, round, &self.topology.starts, id, untiered, &holders);
+        self.reserves.record(state, round, id, untiered, &holders);
         self.copies.settle(state, id, stored, &holders);
         self.copies.await_pipeline(state, id, stored, &holders, round.now);
         for replica in replica_ids(id) {

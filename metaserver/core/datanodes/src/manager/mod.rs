@@ -15,7 +15,6 @@ mod deletions;
 mod first_reports;
 mod forecast;
 mod given_up;
-mod group_parts;
 mod groups;
 mod held;
 mod losses;
@@ -360,6 +359,9 @@ impl Manager {
         let postponed = &self.findings.postponed;
         let has_changed =
             self.datanodes.state.read_slice(|state| self.topology.update(state, round));
+        if has_changed {
+            self.topology.note_registrations(&mut self.datanodes.state.write(), round);
+        }
         backlog.insert_all(&self.topology.take_due_groups());
         if self.recheck.is_due(postponed.len(), has_changed, round.now)
             || permissions != self.permissions

@@ -8,14 +8,12 @@ use metafs_namespace::settings::Service;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::striping::row_id;
 
-use super::group_parts::{Starts, in_pipeline, needed_by_writer};
 use super::round::Round;
-use crate::Datanodes;
 use crate::block_set::BlockSet;
-use crate::rules::groups::Group;
-use crate::rules::{self, Holder, Standing};
+use crate::rules::{Holder, Standing};
 use crate::state::State;
 use crate::storage_numbers::ByStorage;
+use crate::{Datanodes, leaving};
 
 /// Limit of slices that a step searches. They cover about a million blocks.
 const SLICES: usize = 256;
@@ -33,7 +31,6 @@ struct Search {
 pub(super) struct Topology {
     /// The DataNodes at the last step, with the times of their registrations, by UUID.
     known: BTreeMap<String, (Standing, Instant)>,
-    pub starts: Starts,
     has_racks: bool,
     /// The blocks that need a DataNode that leaves, or that were not checked for it yet, by UUID.
     leaving: BTreeMap<String, BlockSet>,
@@ -71,12 +68,7 @@ impl Topology {
             }
         }
         let has_changed = !changed.is_empty();
-        let mut has_started = false;
         for (uuid, datanode, present) in changed {
-            if self.known.get(uuid).is_none_or(|(_, registered)| *registered != present.1) {
-                self.starts.insert(uuid.clone(), round.pool.last_block);
-                has_started = true;
-            }
             let before = self.known.insert(uuid.clone(), present.clone()).map(|(before, _)| before);
             let Standing { rack, service, is_live, .. } = present.0;
             let is_same = before
@@ -92,17 +84,26 @@ impl Topology {
                 self.changed.insert(uuid.clone());
             }
         }
-        if has_started {
-            self.due_groups.insert_all(&self.open_groups);
-        }
         if self.known.len() > state.datanodes.len() {
-            self.starts.retain(|uuid, _| state.datanodes.contains_key(uuid));
             self.known.retain(|uuid, _| state.datanodes.contains_key(uuid));
         }
         if self.search.is_none() {
             self.search = self.next_search(state, round);
         }
         has_changed
+    }
+
+    /// Records which groups are older than the new registrations. Their writers may have lost these
+    /// DataNodes.
+    pub fn note_registrations(&mut self, state: &mut State, round: &Round) {
+        let mut is_any = false;
+        for datanode in state.datanodes.select_mut(|own| own.orders.registered_after.is_none()) {
+            datanode.orders.registered_after = Some(round.pool.last_block);
+            is_any = true;
+        }
+        if is_any {
+            self.due_groups.insert_all(&self.open_groups);
+        }
     }
 
     /// Lets the next search find the blocks of the DataNodes with these UUIDs too.
@@ -179,30 +180,18 @@ impl Topology {
         stored: Option<&StoredBlock>,
         holders: &[Holder],
     ) -> bool {
-        let row = stored.map(|own| &own.block);
-        let row = row.filter(|row| row.is_being_written() && row.recovery.is_none());
-        let open_group = row.and_then(|row| Some((row, Group::of(row)?)));
+        let open_group = stored.and_then(|own| leaving::group_with_writer(&own.block));
         self.open_groups.set(id, open_group.is_some());
-        let awaited = open_group
-            .filter(|_| !self.leaving.is_empty())
-            .map(|(row, group)| {
-                needed_by_writer(&in_pipeline(state, round, &self.starts, row, holders), group)
-            })
-            .unwrap_or_default();
+        let needed = match stored.filter(|_| !self.leaving.is_empty()) {
+            Some(StoredBlock { block, replication, .. }) => {
+                let default = round.default_replication;
+                leaving::needed(state, block, *replication, default, holders, round.now)
+            }
+            None => Vec::new(),
+        };
         let mut needs_any = false;
         for (uuid, blocks) in &mut self.leaving {
-            let mut own = holders.iter().filter(|holder| state.uuid(holder) == uuid);
-            let needs = own.any(|holder| {
-                let Some(stored) = stored else { return false };
-                let enough = rules::enough_to_leave(
-                    &stored.block.block,
-                    stored.replication,
-                    round.default_replication,
-                    holders,
-                );
-                rules::needs(&stored.block, enough, holders, holder)
-            });
-            let needs = needs || awaited.contains(&uuid.as_str());
+            let needs = needed.contains(&uuid.as_str());
             blocks.set(id, needs);
             needs_any |= needs;
         }

@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 use metafs_namespace::blocks::{Block, FileBlock};
-use metafs_namespace::settings::Service;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::striping::{InternalId, MAX_WIDTH, row_id};
 use metafs_types::{Orphan, Orphans, RestoredBlocks};
@@ -15,7 +14,7 @@ use crate::rules::{self, Condition, Holder};
 use crate::state::block;
 use crate::{
     BlockHealth, BlockLoad, BlockRisks, BlocksStatus, Location, Registration, Replica,
-    ReplicaState, StorageKind, Version, open_group, placement,
+    ReplicaState, StorageKind, Version, leaving, open_group, placement,
 };
 
 /// Limit of steps of a scan for a sample. They cover about four million blocks.
@@ -42,20 +41,10 @@ impl Datanodes {
         now: Instant,
     ) -> bool {
         let state = self.state.read();
-        let holders = state.row_holders(block.block.id, now);
-        let replication = block.replication(replication);
-        let enough =
-            rules::enough_to_leave(&block.block, replication, default_replication, &holders);
-        // The writer of a group also needs the DataNodes to which it has sent nothing yet.
-        let targets = block.pipeline.iter().flatten().filter(|_| block.striping.is_some());
-        let mut awaited = targets.filter_map(|target| state.datanodes.get(&target.datanode));
-        if awaited.any(|own| own.service != Service::InService && !own.orders.is_drained) {
-            return true;
-        }
-        holders.iter().any(|holder| {
-            rules::needs(block, enough, &holders, holder)
-                && state.storage(holder.storage).is_some_and(|(own, _)| !own.orders.is_drained)
-        })
+        let (holders, replication) = (state.holders_of(block, now), block.replication(replication));
+        let needed =
+            leaving::needed(&state, block, replication, default_replication, &holders, now);
+        needed.iter().filter_map(|uuid| state.datanodes.get(uuid)).any(|own| !own.orders.is_drained)
     }
 
     /// Whether this leader has added a block, and no DataNode has reported it as finalized since.

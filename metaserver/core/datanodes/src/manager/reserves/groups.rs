@@ -3,7 +3,7 @@
 use metafs_namespace::blocks::FileBlock;
 
 use super::{Reserves, Round};
-use crate::manager::group_parts::{Part, Starts, in_pipeline, reported};
+use crate::group_parts::{Part, in_pipeline, reported};
 use crate::rules::Holder;
 use crate::rules::groups::{Group, Margin};
 use crate::state::State;
@@ -17,7 +17,6 @@ impl Reserves {
         &mut self,
         state: &State,
         round: &Round,
-        starts: &Starts,
         (row, group): (&FileBlock, Group),
         holders: &[Holder],
     ) {
@@ -27,7 +26,7 @@ impl Reserves {
         let parts = if is_void || (row.lost_from.is_some() && group.is_ruined(holders)) {
             Vec::new()
         } else if row.has_targets() && !row.has_unknown_pipeline {
-            in_pipeline(state, round, starts, row, holders)
+            in_pipeline(state, row, holders, round.now)
         } else {
             reported(state, group, is_open, holders)
         };

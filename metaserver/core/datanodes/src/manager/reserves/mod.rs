@@ -9,7 +9,6 @@ use metafs_namespace::settings::Service;
 use metafs_types::striping::GroupId;
 use metafs_types::{NeededGroup, PolicyInUse, Redundancy};
 
-use super::group_parts::Starts;
 use super::round::Round;
 use crate::ReplicaState;
 use crate::block_set::BlockSet;
@@ -101,13 +100,12 @@ impl Reserves {
         &mut self,
         state: &State,
         round: &Round,
-        starts: &Starts,
         id: u64,
         stored: Option<&StoredBlock>,
         holders: &[Holder],
     ) {
         if let Some(group) = stored.and_then(|own| Some((&own.block, Group::of(&own.block)?))) {
-            return self.record_group(state, round, starts, group, holders);
+            return self.record_group(state, round, group, holders);
         }
         if let Some(removed) = GroupId::of(id) {
             self.without_spare.set(id, None);

@@ -96,6 +96,20 @@ fn a_writer_keeps_the_datanodes_that_have_got_no_byte_yet() {
 }
 
 #[test]
+fn only_the_writer_that_would_fail_is_listed_as_holding_up_a_maintenance() {
+    let mut cluster = Cluster::new(7);
+    cluster.run(3);
+    let groups = [[0, 1, 2, 3, 4], [2, 3, 4, 5, 6]].map(|own| cluster.begin_group(&own));
+    cluster.run(3);
+    cluster.set_service(&[0, 1, 2], Service::Maintenance);
+    cluster.run(10);
+    assert_eq!(admin_state(&cluster, 2), EnteringMaintenance);
+    let rows = groups.map(|id| cluster.stored(id).unwrap().block);
+    let listed = rows.map(|row| cluster.known().holds_up_leaving(&row, 1, 3, cluster.now));
+    assert_eq!(listed, [true, false]);
+}
+
+#[test]
 fn restarted_datanodes_of_an_open_group_do_not_allow_a_further_maintenance() {
     let mut cluster = Cluster::new(5);
     let id = cluster.begin_group(&[0, 1, 2, 3, 4]);

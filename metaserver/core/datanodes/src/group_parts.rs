@@ -1,23 +1,18 @@
 //! Lists the internal blocks on which a group relies, including those that a writer has yet to send.
 
-use std::collections::BTreeMap;
+use std::time::Instant;
 
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::settings::Service;
 use metafs_types::striping::block_number;
 
-use super::round::Round;
 use crate::ReplicaState;
 use crate::rules::groups::{Group, Place};
 use crate::rules::{Condition, Holder, Standing};
 use crate::state::State;
 
-/// For the UUID of each DataNode, the number of the last block when this leader learnt of its
-/// latest registration.
-pub(super) type Starts = BTreeMap<String, u64>;
-
 /// An internal block that has its data, or gets it from a writer.
-pub(super) struct Part<'a> {
+pub(crate) struct Part<'a> {
     pub place: Place<'a>,
     is_live: bool,
     is_stale: bool,
@@ -46,7 +41,7 @@ impl Part<'_> {
     }
 }
 
-pub(super) fn reported<'a>(
+pub(crate) fn reported<'a>(
     state: &'a State,
     group: Group,
     is_open: bool,
@@ -70,23 +65,22 @@ pub(super) fn reported<'a>(
 
 /// A DataNode reports neither a block without bytes nor a new stamp, so the pipeline decides. But
 /// an idle writer does not notice that a DataNode has restarted. Only the replica shows that.
-pub(super) fn in_pipeline<'a>(
+pub(crate) fn in_pipeline<'a>(
     state: &'a State,
-    round: &Round,
-    starts: &Starts,
     row: &'a FileBlock,
     holders: &[Holder],
+    now: Instant,
 ) -> Vec<Part<'a>> {
     let parts = (0..u8::MAX).zip(row.pipeline.iter().flatten()).filter_map(|(index, target)| {
         let datanode = state.datanodes.get(&target.datanode)?;
-        let Standing { is_live, is_stale, service, .. } = datanode.standing(round.now);
+        let Standing { is_live, is_stale, service, .. } = datanode.standing(now);
         let is_target = |own: &&Holder| own.index() == index && state.uuid(own) == target.datanode;
         let replica = holders.iter().find(is_target).map(|own| own.replica.state);
         // A DataNode names its storages only in its first heartbeat.
         let storage = datanode.storages.get(&target.storage);
         let may_have_moved =
-            || starts.get(&target.datanode).is_none_or(|last| block_number(row.block.id) <= *last);
-        let is_doubtful = replica.is_none() && (storage.is_none() || may_have_moved());
+            datanode.orders.registered_after.is_none_or(|last| block_number(row.block.id) <= last);
+        let is_doubtful = replica.is_none() && (storage.is_none() || may_have_moved);
         let is_given_up = match replica {
             Some(own) => !matches!(own, ReplicaState::BeingWritten | ReplicaState::Finalized),
             None => storage.is_some_and(|own| own.number.is_none()),
@@ -99,7 +93,7 @@ pub(super) fn in_pipeline<'a>(
 
 /// The UUIDs of the leaving DataNodes that must wait for the writer of a group. It replaces no
 /// DataNode, not even one that has got no byte yet.
-pub(super) fn needed_by_writer<'a>(pipeline: &[Part<'a>], group: Group) -> Vec<&'a str> {
+pub(crate) fn needed_by_writer<'a>(pipeline: &[Part<'a>], group: Group) -> Vec<&'a str> {
     let sure = pipeline.iter().filter(|own| own.surely_serves());
     let staying = sure.filter(|own| own.service == Service::InService && !own.is_stale);
     let would_fail = staying.count() < usize::from(group.striping.data);
