@@ -206,13 +206,24 @@ impl State {
         rng: &mut impl Rng,
         now: Instant,
     ) -> Vec<Location> {
+        self.choose_as(request, is_fit, rng, now, |Choice { datanode, storage }| {
+            self.location(datanode, &storage.storage, storage.kind, now)
+        })
+    }
+
+    /// Like [`Self::choose`], for a caller that needs no whole locations.
+    pub fn choose_as<T>(
+        &self,
+        request: &placement::Request,
+        is_fit: &dyn Fn(&Datanode) -> bool,
+        rng: &mut impl Rng,
+        now: Instant,
+        describe: impl Fn(Choice<'_>) -> T,
+    ) -> Vec<T> {
         let request = self.adapt(request, now);
         let tally = self.tally(now);
         let policy = Policy::new(self, &tally, &request, is_fit, now);
-        let location = |Choice { datanode, storage }: Choice<'_>| {
-            self.location(datanode, &storage.storage, storage.kind, now)
-        };
-        policy.choose(rng).into_iter().map(location).collect()
+        policy.choose(rng).into_iter().map(describe).collect()
     }
 
     /// Returns a DataNode's storage of the first of these types that has room for a block.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use xxhash_rust::xxh3::xxh3_64;
+
 use crate::replicas::StorageNumber;
 use crate::{Capacity, StorageKind, StorageReport};
 
@@ -12,6 +14,8 @@ pub(crate) struct Storage {
     pub kind: StorageKind,
     /// `None`: its replicas are not recorded, because it has failed or there are too many storages.
     pub number: Option<StorageNumber>,
+    /// Of its id, so that a search reads no other id.
+    hash: u16,
 }
 
 #[derive(Debug, Default)]
@@ -39,8 +43,10 @@ impl Storages {
             *space = sum(*space, Capacity { capacity, used, remaining });
             kinds[kind as usize] |= !failed;
         }
-        let storages =
-            reports.iter().map(|own| Storage { kind: own.kind, number: number(own) }).collect();
+        let storages = reports
+            .iter()
+            .map(|own| Storage { kind: own.kind, number: number(own), hash: hash(&own.storage) })
+            .collect();
         Self { reports: reports.into(), storages, spaces, kinds }
     }
 
@@ -53,7 +59,8 @@ impl Storages {
     }
 
     pub fn get(&self, id: &str) -> Option<&Storage> {
-        self.storages.get(self.reports.binary_search_by(|own| own.storage.as_str().cmp(id)).ok()?)
+        let (wanted, mut all) = (hash(id), self.storages.iter().zip(self.reports.iter()));
+        all.find(|(own, report)| own.hash == wanted && report.storage == id).map(|(own, _)| own)
     }
 
     pub fn with_number(&self, number: StorageNumber) -> Option<&Storage> {
@@ -72,6 +79,10 @@ impl Storages {
     pub fn total(&self) -> Capacity {
         self.spaces.into_iter().fold(Capacity::default(), sum)
     }
+}
+
+fn hash(id: &str) -> u16 {
+    xxh3_64(id.as_bytes()) as u16
 }
 
 fn sum(a: Capacity, b: Capacity) -> Capacity {

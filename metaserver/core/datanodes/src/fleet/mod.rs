@@ -25,7 +25,9 @@ pub(crate) type Index = usize;
 pub(crate) struct Fleet {
     by_index: Vec<Option<Datanode>>,
     free: Vec<Index>,
-    by_uuid: BTreeMap<String, Index>,
+    by_uuid: foldhash::HashMap<String, Index>,
+    /// The same entries, only for iteration. A search in it reads a dozen scattered strings.
+    ordered: BTreeMap<String, Index>,
     /// By each of [`Registration::names`] in lower case.
     by_name: Lists<String>,
     by_address: Lists<IpAddr>,
@@ -55,11 +57,11 @@ impl Fleet {
 
     /// Returns the DataNodes with their UUIDs, in the order of these.
     pub fn iter(&self) -> impl Iterator<Item = (&String, &Datanode)> {
-        self.by_uuid.iter().filter_map(|(uuid, index)| Some((uuid, self.at(*index)?)))
+        self.ordered.iter().filter_map(|(uuid, index)| Some((uuid, self.at(*index)?)))
     }
 
     pub fn values(&self) -> impl Iterator<Item = &Datanode> {
-        self.by_uuid.values().filter_map(|index| self.at(*index))
+        self.ordered.values().filter_map(|index| self.at(*index))
     }
 
     /// Finds DataNodes by a host name or an IP address, with or without the data port.
@@ -122,6 +124,7 @@ impl Fleet {
             self.by_index.push(None);
         }
         self.by_uuid.insert(registration.uuid.clone(), index);
+        self.ordered.insert(registration.uuid.clone(), index);
         self.by_address.insert(registration.ip, index);
         for name in registration.names() {
             self.by_name.insert(name.to_ascii_lowercase(), index);
@@ -133,6 +136,7 @@ impl Fleet {
 
     pub fn remove(&mut self, uuid: &str) -> Option<Datanode> {
         let index = self.by_uuid.remove(uuid)?;
+        self.ordered.remove(uuid);
         let datanode = self.by_index[index].take()?;
         self.free.push(index);
         self.by_address.remove(&datanode.registration.ip, index);

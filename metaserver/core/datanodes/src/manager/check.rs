@@ -44,15 +44,15 @@ impl Manager {
         self.reserves.record(state, round, id, untiered, &holders);
         self.copies.settle(state, id, stored, &holders);
         self.copies.await_pipeline(state, id, stored, &holders, round.now);
-        for replica in replica_ids(id) {
-            state.release(replica, |_, purpose| match stored {
-                // A block may be newer than the view.
-                None => block_number(id) <= round.pool.last_block,
-                Some(StoredBlock { block, .. }) => {
-                    purpose == Purpose::Write
-                        && (!block.is_being_written() || block.recovery.is_some())
-                }
-            });
+        let is_write_over = match stored {
+            // A block may be newer than the view.
+            None => block_number(id) <= round.pool.last_block,
+            Some(own) => !own.block.is_being_written() || own.block.recovery.is_some(),
+        };
+        if is_write_over {
+            for replica in replica_ids(id) {
+                state.release(replica, |_, purpose| stored.is_none() || purpose == Purpose::Write);
+            }
         }
         if let Some(row) = group.and(stored).map(|own| &own.block)
             && !row.is_being_written()

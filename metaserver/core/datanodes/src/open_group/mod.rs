@@ -35,6 +35,31 @@ impl State {
         began: Instant,
         now: Instant,
     ) -> (Plan, Vec<Location>) {
+        let (parts, sources) = self.parts((row, group), holders, began, now);
+        let plan = plan::plan(group, &parts, self.awaits_reports(now));
+        let locate = |at: &usize| {
+            let index = parts.get(*at)?.index;
+            let found = match sources.get(*at) {
+                Some(holder) => self.locate(holder, now),
+                None => self.locate_target(row.pipeline.as_ref()?.get(usize::from(index))?, now),
+            };
+            Some(Location { index: Some(index), ..found? })
+        };
+        let participants = match &plan {
+            Plan::Recover(listed) => listed.iter().filter_map(locate).collect(),
+            _ => Vec::new(),
+        };
+        (plan, participants)
+    }
+
+    /// Lists the parts of an open group. The reported ones come first, and each has a holder.
+    fn parts<'a>(
+        &self,
+        (row, group): (&FileBlock, &Group),
+        holders: &'a [Holder],
+        began: Instant,
+        now: Instant,
+    ) -> (Vec<Part>, Vec<&'a Holder>) {
         let (mut parts, mut sources) = (Vec::new(), Vec::new());
         let width = group.striping.width();
         let is_current =
@@ -60,20 +85,7 @@ impl State {
                 parts.extend(self.unreported_part(index, target(index), began, now));
             }
         }
-        let plan = plan::plan(group, &parts, self.awaits_reports(now));
-        let locate = |at: &usize| {
-            let index = parts.get(*at)?.index;
-            let found = match sources.get(*at) {
-                Some(holder) => self.locate(holder, now),
-                None => self.locate_target(target(index)?, now),
-            };
-            Some(Location { index: Some(index), ..found? })
-        };
-        let participants = match &plan {
-            Plan::Recover(listed) => listed.iter().filter_map(locate).collect(),
-            _ => Vec::new(),
-        };
-        (plan, participants)
+        (parts, sources)
     }
 
     /// Without a `target`, the pipeline is unknown. `None`: the index cannot exist.
@@ -103,8 +115,8 @@ impl State {
     /// Whether an open group cannot be recovered without DataNodes that count as dead.
     pub fn is_open_group_lost(&self, row: &FileBlock, now: Instant) -> bool {
         let Some(group) = Group::of(row).filter(|_| row.is_being_written()) else { return false };
-        let (plan, _) = self.plan_recovery((row, &group), &self.holders_of(row, now), now, now);
-        matches!(plan, Plan::Lost | Plan::Deserted)
+        let (parts, _) = self.parts((row, &group), &self.holders_of(row, now), now, now);
+        matches!(plan::plan(&group, &parts, self.awaits_reports(now)), Plan::Lost | Plan::Deserted)
     }
 
     /// Asks for the lengths of open blocks, unless their DataNodes have registered since `began`.

@@ -21,6 +21,14 @@ impl Datanodes {
         self.choose_among(request, |_| true, now)
     }
 
+    /// Like [`Self::choose`], in the form that the namespace stores.
+    pub fn choose_targets(&self, request: &placement::Request, now: Instant) -> Vec<Target> {
+        self.state.read().choose_as(request, &|_| true, &mut rand::rng(), now, |own| Target {
+            datanode: own.datanode.registration.uuid.clone(),
+            storage: own.storage.storage.clone(),
+        })
+    }
+
     /// Like [`Self::choose`]. `is_fit` runs under the lock, so it must not use this registry.
     pub fn choose_among(
         &self,

@@ -201,9 +201,9 @@ fn choose_pipeline(
     placement: &placement::Request,
 ) -> Result<Vec<Target>, RpcError> {
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
-    let chosen = datanodes.choose(placement, now);
+    let chosen = datanodes.choose_targets(placement, now);
     if chosen.len() >= placement.needed() {
-        return Ok(chosen.iter().map(Location::target).collect());
+        return Ok(chosen);
     }
     if let Some(striping) = placement.striping {
         let policy = call.backend().applied(|view| Ok(view.ec_policy(striping.policy)?))?;
