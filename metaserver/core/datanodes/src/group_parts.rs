@@ -19,7 +19,7 @@ pub(crate) struct Part<'a> {
     service: Service,
     /// It is being deleted, or its writer has lost it.
     is_given_up: bool,
-    /// Its writer has not connected yet, and may know only a former address of the DataNode.
+    /// Its DataNode may have restarted. Then the writer has lost it, or knows only a former address.
     is_doubtful: bool,
 }
 
@@ -78,9 +78,11 @@ pub(crate) fn in_pipeline<'a>(
         let replica = holders.iter().find(is_target).map(|own| own.replica.state);
         // A DataNode names its storages only in its first heartbeat.
         let storage = datanode.storages.get(&target.storage);
-        let may_have_moved =
-            datanode.orders.registered_after.is_none_or(|last| block_number(row.block.id) <= last);
-        let is_doubtful = replica.is_none() && (storage.is_none() || may_have_moved);
+        let is_doubtful = match datanode.orders.registered_after {
+            None => true,
+            Some(_) if replica.is_some() => false,
+            Some(last) => storage.is_none() || block_number(row.block.id) <= last,
+        };
         let is_given_up = match replica {
             Some(own) => !matches!(own, ReplicaState::BeingWritten | ReplicaState::Finalized),
             None => storage.is_some_and(|own| own.number.is_none()),

@@ -91,7 +91,8 @@ pub(crate) struct Orders {
     pub verifying_lease: Option<u64>,
     /// A decision waits until the DataNode is verified.
     pub needs_report: bool,
-    /// The number of the last block when the manager learnt of the DataNode's latest registration.
+    /// Blocks with a higher number are newer than the DataNode's latest registration. `None`: the
+    /// manager has not seen the full report that follows it.
     pub registered_after: Option<u64>,
     /// It leaves, and no block needs it.
     pub is_drained: bool,

@@ -357,11 +357,9 @@ impl Manager {
 
         let permissions = (round.may_command, round.awaits_reports);
         let postponed = &self.findings.postponed;
+        self.topology.note_registrations(&self.datanodes, round);
         let has_changed =
             self.datanodes.state.read_slice(|state| self.topology.update(state, round));
-        if has_changed {
-            self.topology.note_registrations(&mut self.datanodes.state.write(), round);
-        }
         backlog.insert_all(&self.topology.take_due_groups());
         if self.recheck.is_due(postponed.len(), has_changed, round.now)
             || permissions != self.permissions

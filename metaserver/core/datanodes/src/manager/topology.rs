@@ -10,6 +10,7 @@ use metafs_types::striping::row_id;
 
 use super::round::Round;
 use crate::block_set::BlockSet;
+use crate::fleet::Index;
 use crate::rules::{Holder, Standing};
 use crate::state::State;
 use crate::storage_numbers::ByStorage;
@@ -31,6 +32,8 @@ struct Search {
 pub(super) struct Topology {
     /// The DataNodes at the last step, with the times of their registrations, by UUID.
     known: BTreeMap<String, (Standing, Instant)>,
+    /// The registrations whose full reports the last step has seen for the first time.
+    reported: Vec<(Index, Instant)>,
     has_racks: bool,
     /// The blocks that need a DataNode that leaves, or that were not checked for it yet, by UUID.
     leaving: BTreeMap<String, BlockSet>,
@@ -60,6 +63,9 @@ impl Topology {
         let (mut known, mut changed) = (self.known.iter().peekable(), Vec::new());
         for (uuid, datanode) in state.datanodes.iter() {
             let present = (datanode.standing(round.now), datanode.registered);
+            if datanode.is_reported && datanode.orders.registered_after.is_none() {
+                self.reported.push((datanode.index, datanode.registered));
+            }
             while known.next_if(|(other, _)| *other < uuid).is_some() {}
             if concerns_all
                 || known.next_if(|(other, own)| *other == uuid && **own == present).is_none()
@@ -68,6 +74,11 @@ impl Topology {
             }
         }
         let has_changed = !changed.is_empty();
+        let is_new =
+            |uuid: &str, time: Instant| self.known.get(uuid).is_none_or(|own| own.1 != time);
+        if changed.iter().any(|(uuid, datanode, _)| is_new(uuid, datanode.registered)) {
+            self.due_groups.insert_all(&self.open_groups);
+        }
         for (uuid, datanode, present) in changed {
             let before = self.known.insert(uuid.clone(), present.clone()).map(|(before, _)| before);
             let Standing { rack, service, is_live, .. } = present.0;
@@ -93,16 +104,20 @@ impl Topology {
         has_changed
     }
 
-    /// Records which groups are older than the new registrations. Their writers may have lost these
-    /// DataNodes.
-    pub fn note_registrations(&mut self, state: &mut State, round: &Round) {
-        let mut is_any = false;
-        for datanode in state.datanodes.select_mut(|own| own.orders.registered_after.is_none()) {
-            datanode.orders.registered_after = Some(round.pool.last_block);
-            is_any = true;
+    /// Records which groups may be older than the registrations that the last step has seen. Call it
+    /// before [`Self::update`], because only a view that was taken later has all these groups.
+    pub fn note_registrations(&mut self, datanodes: &Datanodes, round: &Round) {
+        if self.reported.is_empty() {
+            return;
         }
-        if is_any {
-            self.due_groups.insert_all(&self.open_groups);
+        self.due_groups.insert_all(&self.open_groups);
+        let mut state = datanodes.state.write();
+        for (index, registered) in self.reported.drain(..) {
+            if let Some(datanode) = state.datanodes.at_mut(index)
+                && datanode.registered == registered
+            {
+                datanode.orders.registered_after = Some(round.pool.last_block);
+            }
         }
     }
 

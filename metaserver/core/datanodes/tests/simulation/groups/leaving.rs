@@ -127,3 +127,35 @@ fn restarted_datanodes_of_an_open_group_do_not_allow_a_further_maintenance() {
         cluster.set_service(&[at], Service::InService);
     }
 }
+
+#[test]
+fn a_returning_datanode_is_no_spare_of_a_writer_before_its_report() {
+    for (has_restarted, expected) in [(true, EnteringMaintenance), (false, InMaintenance)] {
+        let mut cluster = Cluster::new(5);
+        let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+        let group = cluster.stored(id).unwrap().block.block;
+        for (index, datanode) in (0..).zip(&mut cluster.datanodes) {
+            datanode.store(replica(internal(group, index), ReplicaState::BeingWritten));
+        }
+        cluster.run(5);
+        cluster.datanodes[0].kill();
+        cluster.datanodes[0].is_down = false;
+        let before = cluster.datanodes[1].disk.clone();
+        cluster.datanodes[1].kill();
+        if !has_restarted {
+            cluster.datanodes[1].disk = before;
+        }
+        cluster.run(35);
+        cluster.set_service(&[2], Service::Maintenance);
+        cluster.run(5);
+        // Without the answer, it has no lease for a report.
+        cluster.datanodes[1].is_down = false;
+        cluster.heartbeat(1, cluster.leader, false);
+        cluster.datanodes[1].is_down = true;
+        cluster.run(5);
+        assert_eq!(admin_state(&cluster, 2), EnteringMaintenance);
+        cluster.datanodes[1].is_down = false;
+        cluster.run(5);
+        assert_eq!(admin_state(&cluster, 2), expected);
+    }
+}
