@@ -382,15 +382,7 @@ fn publish(
     started: Instant,
 ) {
     let rate = base.rows.saturating_sub(resumed_at) as f64 / started.elapsed().as_secs_f64();
-    let left = estimated.saturating_sub(base.rows) as f64 / rate;
-    let eta_seconds = (left.is_finite() && rate > 0.0).then_some(left as u64);
-    let progress = Progress {
-        rows_done: base.rows,
-        rows_total: estimated.max(base.rows),
-        percent: percent(base.rows, estimated),
-        rows_per_second: rate as u64,
-        eta_seconds,
-    };
+    let progress = backfill_progress(base.rows, estimated, rate);
     session.status.send_if_modified(|status| {
         let before = status.backfill.replace(progress);
         let rows = base.rows.saturating_sub(before.map_or(resumed_at, |b| b.rows_done));
@@ -399,9 +391,26 @@ fn publish(
     });
 }
 
+fn backfill_progress(rows_done: u64, estimated: u64, rate: f64) -> Progress {
+    let left = estimated.saturating_sub(rows_done) as f64 / rate;
+    Progress {
+        rows_done,
+        rows_total: estimated.max(rows_done),
+        percent: percent(rows_done, estimated),
+        rows_per_second: rate as u64,
+        eta_seconds: (left.is_finite() && rate > 0.0).then_some(left as u64),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_total_grows_if_the_estimate_was_too_low() {
+        let totals = [50, 120].map(|done| backfill_progress(done, 100, 10.0).rows_total);
+        assert_eq!(totals, [100, 120]);
+    }
 
     #[test]
     fn few_large_changes_make_a_base_backup_due() {
