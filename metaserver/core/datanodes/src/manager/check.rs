@@ -86,6 +86,7 @@ impl Manager {
                     || !rules::is_ruined(block, &holders)
             },
         );
+        let entering = group.map(|_| self.topology.entering_maintenance(state, id, &holders));
         if self.topology.check(state, round, id, needed, &holders) {
             self.postpone(state, id, &holders);
         }
@@ -137,7 +138,9 @@ impl Manager {
             (_, Some(_)) if tiered == Some(0) => {}
             (_, Some(stored)) => match group {
                 Some(group) => {
-                    self.check_group(state, round, (&stored.block, group), &holders, may_copy)
+                    if self.check_group(state, round, (&stored.block, group), &holders, may_copy) {
+                        self.topology.keep_waiting(id, &entering.unwrap_or_default());
+                    }
                 }
                 None => self.check_committed(state, round, (stored, tiered), &holders, may_copy),
             },

@@ -2,6 +2,7 @@
 
 use metafs_namespace::blocks::FileBlock;
 
+use super::copies::Attempt;
 use super::round::Round;
 use super::{Manager, deletions};
 use crate::GroupCounts;
@@ -11,6 +12,7 @@ use crate::rules::{Holder, Priority, Surplus};
 use crate::state::State;
 
 impl Manager {
+    /// Returns whether the group has no spare index in service, and can expect one.
     pub(super) fn check_group(
         &mut self,
         state: &mut State,
@@ -18,14 +20,14 @@ impl Manager {
         (row, group): (&FileBlock, Group),
         holders: &[Holder],
         may_copy: bool,
-    ) {
+    ) -> bool {
         let id = group.id.get();
         self.spread = Some(round.spread);
         let health = group.health(holders, round.spread);
         let is_readable = health.in_service + health.leaving >= group.needed();
         self.findings.corrupt.set(id, health.corrupt > 0);
         self.findings.missing.set(id, !is_readable && !self.first_reports.is_due(id));
-        let mut needs_room = false;
+        let (mut needs_room, mut expects_spare) = (false, false);
         // What is left of a missing group is still copied from DataNodes that leave.
         if let Some(shortage) = group.shortage(holders, round.spread) {
             self.findings.under_replicated.set(id, is_readable);
@@ -33,10 +35,13 @@ impl Manager {
             self.findings.misplaced.set(id, is_readable && shortage.1 == Priority::Misplaced);
             let attempt =
                 self.copies.request_group(state, round, (row, group), holders, shortage, may_copy);
+            expects_spare = shortage.1 == Priority::LastReplica
+                && round.may_command
+                && !matches!(attempt, Attempt::NoTarget { .. });
             needs_room = self.note_attempt(id, attempt, may_copy);
         }
         if !is_readable {
-            return;
+            return false;
         }
         let Surplus { delete, keep, is_postponed } =
             group.surplus(row.tier, holders, round.spread, needs_room);
@@ -49,6 +54,7 @@ impl Manager {
                 self.findings.throttled.blocks.insert(id);
             }
         }
+        expects_spare
     }
 
     pub(super) fn group_counts(&self, is_behind: bool) -> GroupCounts {

@@ -216,6 +216,24 @@ impl Topology {
         needs_any
     }
 
+    /// Returns the UUIDs of the running DataNodes whose maintenance still waits for a block.
+    pub fn entering_maintenance(&self, state: &State, id: u64, holders: &[Holder]) -> Vec<String> {
+        let running = holders
+            .iter()
+            .filter(|own| own.standing.service == Service::Maintenance && !own.standing.is_stale);
+        let waits = |uuid: &&str| self.leaving.get(*uuid).is_some_and(|blocks| blocks.contains(id));
+        running.map(|own| state.uuid(own)).filter(waits).map(str::to_owned).collect()
+    }
+
+    /// Lets leaving DataNodes wait for a block until its next check.
+    pub fn keep_waiting(&mut self, id: u64, uuids: &[String]) {
+        for uuid in uuids {
+            if let Some(blocks) = self.leaving.get_mut(uuid) {
+                blocks.insert(id);
+            }
+        }
+    }
+
     /// Records the storage type for want of which the last copy of a block was not ordered.
     pub fn set_lacking_type(&mut self, id: u64, lacking: Option<StorageType>) {
         self.lacking.values_mut().for_each(|blocks| blocks.set(id, false));

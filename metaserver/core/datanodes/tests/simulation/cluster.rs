@@ -260,6 +260,20 @@ impl Cluster {
         }
     }
 
+    /// Lets time pass in which no DataNode carries out a command.
+    pub fn stall(&mut self, seconds: u32) {
+        for _ in 0..seconds {
+            self.now += Duration::from_secs(1);
+            for server in 0..SERVERS {
+                for datanode in 0..self.datanodes.len() {
+                    self.heartbeat(datanode, server, true);
+                    self.report(datanode, server);
+                }
+                self.step(server);
+            }
+        }
+    }
+
     /// Returns the DataNodes that have any replica of a block.
     pub fn holders(&self, id: u64) -> Vec<usize> {
         (0..self.datanodes.len()).filter(|n| self.datanodes[*n].disk.contains_key(&id)).collect()

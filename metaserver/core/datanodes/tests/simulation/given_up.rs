@@ -3,7 +3,7 @@
 use metafs_namespace::Format;
 use metafs_namespace::settings::Service;
 
-use crate::cluster::{Cluster, SERVERS};
+use crate::cluster::Cluster;
 use crate::groups::model::FULL;
 
 /// The DataNodes that have the same block.
@@ -25,20 +25,6 @@ fn moved_from(source: usize, is_striped: bool, format: Format) -> (Cluster, u64)
     (cluster, id)
 }
 
-/// Lets time pass in which no DataNode carries out a command.
-fn stall(cluster: &mut Cluster, seconds: u32) {
-    for _ in 0..seconds {
-        cluster.now += std::time::Duration::from_secs(1);
-        for server in 0..SERVERS {
-            for datanode in 0..cluster.datanodes.len() {
-                cluster.heartbeat(datanode, server, true);
-                cluster.report(datanode, server);
-            }
-            cluster.step(server);
-        }
-    }
-}
-
 fn is_told_to_delete(cluster: &Cluster, datanode: usize) -> bool {
     cluster.datanodes[datanode].queue.iter().any(|commands| !commands.delete.is_empty())
 }
@@ -47,11 +33,11 @@ fn is_told_to_delete(cluster: &Cluster, datanode: usize) -> bool {
 fn later_leaders_delete_the_same_replica() {
     for (is_striped, source) in [false, true].into_iter().flat_map(|own| PAIR.map(|at| (own, at))) {
         let (mut cluster, id) = moved_from(source, is_striped, Format::NEWEST);
-        stall(&mut cluster, 10);
+        cluster.stall(10);
         assert!(is_told_to_delete(&cluster, source));
         for leader in [1, 2] {
             cluster.elect(leader);
-            stall(&mut cluster, 10);
+            cluster.stall(10);
             assert_eq!(cluster.status().pending_deletions, 1);
         }
         cluster.run(5);
@@ -65,7 +51,7 @@ fn a_leader_that_cannot_record_a_deletion_does_not_send_it() {
     let (mut cluster, _) = moved_from(0, true, Format::NEWEST);
     cluster.elect(1);
     cluster.absent = Some(1);
-    stall(&mut cluster, 10);
+    cluster.stall(10);
     assert_eq!(cluster.servers[0].known.blocks_status().unwrap().pending_deletions, 1);
     assert!(!is_told_to_delete(&cluster, 0));
 }
@@ -74,7 +60,7 @@ fn a_leader_that_cannot_record_a_deletion_does_not_send_it() {
 fn a_deletion_does_not_rely_on_a_record_whose_removal_may_still_commit() {
     let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
     let replica = cluster.datanodes[0].disk[&id];
-    stall(&mut cluster, 10);
+    cluster.stall(10);
     cluster.uncommitted = Some(Vec::new());
     cluster.run(5);
     assert_eq!(cluster.holders(id), [5]);
@@ -82,7 +68,7 @@ fn a_deletion_does_not_rely_on_a_record_whose_removal_may_still_commit() {
     cluster.datanodes[0].store(replica);
     cluster.report(0, cluster.leader);
     cluster.known().mark_moved(&cluster.datanodes[0].uuid, id, cluster.now);
-    stall(&mut cluster, 5);
+    cluster.stall(5);
     assert_eq!(cluster.status().pending_deletions, 1);
     for op in cluster.uncommitted.take().unwrap() {
         cluster.manage(op);
@@ -90,7 +76,7 @@ fn a_deletion_does_not_rely_on_a_record_whose_removal_may_still_commit() {
     assert_eq!(cluster.view().given_up().unwrap(), []);
     assert!(!is_told_to_delete(&cluster, 0));
 
-    stall(&mut cluster, 5);
+    cluster.stall(5);
     assert!(is_told_to_delete(&cluster, 0));
     assert_eq!(cluster.view().given_up().unwrap().len(), 1);
 }
@@ -99,7 +85,7 @@ fn a_deletion_does_not_rely_on_a_record_whose_removal_may_still_commit() {
 fn a_record_that_commits_after_the_end_of_its_order_is_removed() {
     let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
     cluster.uncommitted = Some(Vec::new());
-    stall(&mut cluster, 10);
+    cluster.stall(10);
     assert_eq!(cluster.status().pending_deletions, 1);
     cluster.datanodes[5].kill();
     cluster.run(400);
@@ -116,7 +102,7 @@ fn a_record_that_commits_after_the_end_of_its_order_is_removed() {
 #[test]
 fn a_replica_that_may_vanish_is_copied_if_the_other_one_leaves() {
     let (mut cluster, id) = moved_from(0, false, Format::NEWEST);
-    stall(&mut cluster, 10);
+    cluster.stall(10);
     cluster.datanodes[0].queue.clear();
     cluster.configure(5, |host| host.service = Service::Decommission);
     cluster.elect(1);
@@ -127,7 +113,7 @@ fn a_replica_that_may_vanish_is_copied_if_the_other_one_leaves() {
 #[test]
 fn a_needed_replica_counts_again_if_the_command_was_lost() {
     let (mut cluster, _) = moved_from(0, false, Format::NEWEST);
-    stall(&mut cluster, 10);
+    cluster.stall(10);
     cluster.datanodes[0].queue.clear();
     cluster.datanodes[1..].iter_mut().for_each(|own| own.kill());
     cluster.elect(1);

@@ -45,6 +45,20 @@ fn maintenance_copies_only_to_keep_a_spare_index() {
 }
 
 #[test]
+fn a_second_maintenance_begins_only_when_the_spare_exists() {
+    let (mut cluster, id) = with_group(6);
+    cluster.set_service(&[0], Service::Maintenance);
+    cluster.run(10);
+    cluster.set_service(&[1], Service::Maintenance);
+    cluster.has_slow_disks = true;
+    cluster.stall(10);
+    assert_eq!([0, 1].map(|at| admin_state(&cluster, at)), [InMaintenance, EnteringMaintenance]);
+    cluster.run(5);
+    assert!((id..id + 2).any(|own| cluster.holders(own).contains(&5)));
+    assert_eq!(admin_state(&cluster, 1), InMaintenance);
+}
+
+#[test]
 fn maintenance_waits_if_the_group_would_be_unreadable() {
     let (mut cluster, _) = with_group(5);
     for (datanode, state) in [(0, InMaintenance), (1, InMaintenance), (2, EnteringMaintenance)] {
