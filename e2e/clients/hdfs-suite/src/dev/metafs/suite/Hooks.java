@@ -109,6 +109,16 @@ public final class Hooks {
     }
   }
 
+  /** A triggered heartbeat also moves the later ones, here behind those of the newest DataNode. */
+  public static void active(MiniDFSCluster cluster) throws IOException {
+    if (isMarked("ordered")) {
+      List<DataNode> nodes = cluster.getDataNodes();
+      for (int at = nodes.size() - 1; at >= 0; at--) {
+        DataNodeTestUtils.triggerHeartbeat(nodes.get(at));
+      }
+    }
+  }
+
   private static boolean haveHeardInOneSecond(List<Server> servers, DataNode node)
       throws IOException {
     var times = new LongSummaryStatistics();

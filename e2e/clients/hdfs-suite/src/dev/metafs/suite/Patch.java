@@ -130,6 +130,8 @@ public final class Patch {
     hook("net.StaticMapping", "addNodeToRack", "rack($1, $2)");
     hook("hdfs.tools.DFSAdmin", "refreshSuperUserGroupsConfiguration", "refreshedProxyUsers()");
     hook("hdfs.MiniDFSCluster", "initMiniDFSCluster", "started($0)");
+    edit("hdfs.MiniDFSCluster").getMethod("waitActive", "()V")
+        .insertAfter(OWN + "Hooks.active($0);");
     hook("hdfs.DFSOutputStream", "close", "closedFile()");
     edit("hdfs.server.datanode.erasurecode.StripedBlockReconstructor").getDeclaredMethod("run")
         .insertBefore(OWN + "Hooks.beforeRepair();");
