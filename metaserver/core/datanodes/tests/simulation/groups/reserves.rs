@@ -93,7 +93,7 @@ fn a_restarted_leader_keeps_each_datanode_of_a_writer_from_its_registration_on()
         let registration = registration(&cluster.datanodes[at].uuid, at);
         cluster.known().register(registration, cluster.now).unwrap();
         // Only the first heartbeat names the disks.
-        cluster.step(1);
+        assert_eq!(needed(&mut cluster, 12).1, Vec::from_iter(0..=at));
         cluster.datanodes[at].is_down = false;
         cluster.heartbeat(at, 1, true);
         assert_eq!(needed(&mut cluster, 20).1, Vec::from_iter(0..=at));
