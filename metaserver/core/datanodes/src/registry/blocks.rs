@@ -77,6 +77,23 @@ impl Datanodes {
         rules::health(block, replication, &state.holders(block.id, now), state.has_racks(now))
     }
 
+    /// Counts the readable replicas, or the indices of a group, that only stopped DataNodes have.
+    /// A DataNode that is out of service and stale was most likely stopped, but is not dead yet.
+    pub fn only_on_stopped(&self, stored: &FileBlock, now: Instant) -> usize {
+        let state = self.state.read();
+        let readable = |holders: &[Holder]| {
+            let health = match Group::of(stored) {
+                Some(group) => group.health(holders, state.spread(now)),
+                None => rules::health(&stored.block, 1, holders, false),
+            };
+            health.in_service + health.leaving
+        };
+        let mut holders = state.row_holders(stored.block.id, now);
+        let all = readable(&holders);
+        holders.retain(|own| own.standing.is_in_service() || !own.standing.is_stale);
+        all - readable(&holders)
+    }
+
     /// Returns the replicas of a block on live DataNodes, corrupt ones too. Each comes with whether
     /// it is in excess of `replication`.
     pub fn all_replicas(

@@ -167,6 +167,10 @@ impl Fsck {
         for loss in report::losses(&blocks) {
             out.write(&line(loss)).await?;
         }
+        let needs_stopped = blocks.iter().any(CheckedBlock::needs_stopped);
+        if needs_stopped {
+            out.write(&line(report::NEEDS_STOPPED.to_owned())).await?;
+        }
         if status.under_construction
             && blocks.last().is_some_and(|last| last.stored.is_being_written() && last.is_lost())
         {
@@ -183,7 +187,7 @@ impl Fsck {
             out.write("\n").await?;
         }
         if options.delete && !status.under_construction && blocks.iter().any(|b| b.is_lost()) {
-            self.delete(file, out).await?;
+            self.delete(file, needs_stopped, out).await?;
         }
         Ok(())
     }
@@ -221,6 +225,10 @@ impl Fsck {
             is_in_store: self.backend.datanodes().is_in_store(stored),
             replication: replication.into(),
             health,
+            stopped: match health.leaving {
+                0 => 0,
+                _ => known.only_on_stopped(stored, Instant::now()),
+            },
         }
     }
 
@@ -244,7 +252,12 @@ impl Fsck {
     }
 
     /// Deletes a file that has lost a block.
-    async fn delete(&self, file: &Entry, out: &mut Output) -> Result<(), FsError> {
+    async fn delete(
+        &self,
+        file: &Entry,
+        needs_stopped: bool,
+        out: &mut Output,
+    ) -> Result<(), FsError> {
         let (path, datanodes) = (&file.path, self.backend.datanodes());
         if file.is_in_snapshot() {
             return out.write(&format!("{path}: not deleted, because it is in a snapshot\n")).await;
@@ -257,7 +270,8 @@ impl Fsck {
                 Instant::now(),
             )
         };
-        if datanodes.blocks_status().is_none_or(|status| status.paused)
+        if needs_stopped
+            || datanodes.blocks_status().is_none_or(|status| status.paused)
             || file.lost_blocks(datanodes).any(may_return)
         {
             let message = format!(

@@ -16,6 +16,9 @@ pub(super) const LOST_LAST_BLOCK: &str = "The file stays open until a DataNode r
     last block. To close it without that block, run metactl losses PATH --accept, which \
     replaces give-up-block.";
 
+pub(super) const NEEDS_STOPPED: &str = "The file needs DataNodes that are out of service and send \
+    no heartbeats. Start them again.";
+
 /// A block with the state of its replicas.
 pub(super) struct CheckedBlock<'a> {
     pub(super) pool: &'a str,
@@ -30,6 +33,8 @@ pub(super) struct CheckedBlock<'a> {
     pub(super) replication: usize,
     pub(super) has_excess: bool,
     pub(super) health: BlockHealth,
+    /// So many of the leaving replicas are on DataNodes that were stopped.
+    pub(super) stopped: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +54,7 @@ impl CheckedBlock<'_> {
     }
 
     pub(super) fn state(&self) -> State {
-        match needed_replicas(self.stored).saturating_sub(self.replicas()) {
+        match (needed_replicas(self.stored) + self.stopped).saturating_sub(self.replicas()) {
             _ if self.is_in_progress => State::BeingWritten,
             _ if self.is_in_store => State::Readable,
             0 => State::Readable,
@@ -61,6 +66,11 @@ impl CheckedBlock<'_> {
 
     pub(super) fn is_lost(&self) -> bool {
         matches!(self.state(), State::Corrupt | State::Missing)
+    }
+
+    /// Whether it is lost only until the stopped DataNodes return.
+    pub(super) fn needs_stopped(&self) -> bool {
+        self.is_lost() && self.replicas() >= needed_replicas(self.stored)
     }
 
     /// Describes what is wrong with the block, unless it is missing: those are summed up.
