@@ -69,8 +69,8 @@ impl ReplicaFinder<'_> {
         true
     }
 
-    /// Like [`Self::healthy`]. It also returns false if an index has several replicas, so that there
-    /// is no order to choose.
+    /// Like [`Self::healthy`]. It also returns false if an index has several replicas, or a DataNode
+    /// several indices, so that there is no order to choose.
     pub fn healthy_group(
         &self,
         block: &Block,
@@ -87,7 +87,7 @@ impl ReplicaFinder<'_> {
         let storages = ByIndex::from_iter(replicas.iter().zip(&datanodes).map(|((at, _), own)| {
             own.and_then(|datanode| Some((datanode, datanode.storages.with_number(*at)?)))
         }));
-        let mut locations = ByIndex::<EncodedLocation<'_>>::new();
+        let (mut locations, mut used) = (ByIndex::<EncodedLocation<'_>>::new(), ByIndex::new());
         for (&(number, replica), &storage) in replicas.iter().zip(&storages) {
             let index = InternalId::of(replica.block).map_or(0, InternalId::index);
             let part = group.internal(index);
@@ -97,9 +97,11 @@ impl ReplicaFinder<'_> {
             }
             if !self.is_healthy(datanode, &replica, &part)
                 || locations.last().is_some_and(|last| last.index == index)
+                || used.contains(&datanode.index)
             {
                 return false;
             }
+            used.push(datanode.index);
             locations
                 .push(EncodedLocation { index, ..self.locate(&state, number, datanode, storage) });
         }

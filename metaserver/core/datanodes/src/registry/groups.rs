@@ -12,6 +12,25 @@ use crate::Location;
 use crate::rules::groups::Group;
 use crate::rules::{Condition, Holder};
 
+/// Puts the best replica of each index first. Two kinds of repetition go to the end:
+///
+/// - A second index on a DataNode. The Mover drops that location, which shifts all later indices.
+/// - A second replica of an index. To rebuild a checksum, a DataNode reads the first k locations.
+fn sort_for_clients(holders: &mut Vec<&Holder>) {
+    let mut sorted = holders.clone();
+    sorted.sort_by_cached_key(|own| {
+        let on_datanode = holders.iter().filter(|other| other.datanode == own.datanode).count();
+        (own.standing.is_stale, !own.standing.is_in_service(), own.index(), on_datanode)
+    });
+    let mut positions = Vec::from_iter(0..sorted.len());
+    positions.sort_by_cached_key(|&at| {
+        let (before, own) = (&sorted[..at], sorted[at]);
+        let repeats_index = before.iter().any(|other| other.index() == own.index());
+        (repeats_index, before.iter().any(|other| other.datanode == own.datanode))
+    });
+    *holders = positions.into_iter().map(|at| sorted[at]).collect();
+}
+
 impl Datanodes {
     /// Like [`Self::pipeline`]. If `id` is that of a group, each location has its index.
     pub fn pipeline_of(&self, id: u64, targets: &[Target], now: Instant) -> Vec<Location> {
@@ -52,8 +71,7 @@ impl Datanodes {
             chosen.extend(of_index.iter().filter(|own| best.is_some() && rank(own) == best));
         }
         chosen.shuffle(&mut rand::rng());
-        chosen
-            .sort_by_key(|own| (own.standing.is_stale, !own.standing.is_in_service(), own.index()));
+        sort_for_clients(&mut chosen);
         let is_corrupt = chosen.iter().any(|own| is_bad(own));
         let locations = chosen.into_iter().filter_map(|own| state.locate(own, now));
         locations.map(|location| Location { is_corrupt, ..location }).collect()

@@ -51,6 +51,23 @@ fn clients_get_the_best_replica_of_an_index_first_and_corrupt_ones_only_in_need(
 }
 
 #[test]
+fn a_second_replica_of_an_index_comes_after_all_other_indices() {
+    let (mut cluster, id) = with_group(6);
+    cluster.double(id, 0, 5);
+    let (all, ..) = locate(&mut cluster, id);
+    assert_eq!(Vec::from_iter(all.iter().map(|own| own.0)), [0, 1, 2, 3, 4, 0]);
+}
+
+#[test]
+fn a_second_index_on_a_datanode_comes_after_all_other_datanodes() {
+    let mut cluster = Cluster::new(5);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    cluster.finish_group(id, FULL, &[(0, 0), (1, 0), (2, 2), (3, 3), (4, 4)]);
+    cluster.run(1);
+    assert_eq!(locate(&mut cluster, id).0, [(0, 0), (2, 2), (3, 3), (4, 4), (1, 0)]);
+}
+
+#[test]
 fn a_short_group_is_complete_with_as_many_distinct_indices_as_it_has_data_blocks() {
     let mut cluster = Cluster::new(5);
     let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
