@@ -41,6 +41,8 @@ pub(crate) struct Leadership {
     pub missing_recent: BlockSet,
     /// See [`crate::Datanodes::request_close`].
     pub close_requests: BlockSet,
+    /// See [`crate::Datanodes::note_final_length`]. By id.
+    pub finished_groups: BTreeMap<u64, Block>,
     /// The replicas that former leaders may have told DataNodes to delete.
     pub inherited: BTreeSet<GivenUp>,
     /// The orders with [`Deletion::awaits_row`] that the manager has given in this step.

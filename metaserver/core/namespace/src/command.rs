@@ -161,6 +161,8 @@ pub enum BlockOp {
     StartRecovery(Block),
     /// Gives a block the version that its replicas have after a recovery, and closes its file
     /// (`commitBlockSynchronization`). An empty block is removed.
+    ///
+    /// Before the first attempt, a group that its writer has finished can keep its stamp.
     CommitRecovery(Block),
     SetSettings(DatanodeSettings),
     /// Turns safe mode on or off. In safe mode, clients cannot change the namespace.

@@ -90,6 +90,16 @@ impl Recoveries {
     ) -> bool {
         let (block, now) = (stored.block, round.now);
         let began = self.blocks.get(&block.id).map_or(now, |own| own.began);
+        let found =
+            Tracked { phase: Phase::Found(round.progress.applied), since: now, began, attempts: 0 };
+        if let Some(finished) = state.finished_group(stored).filter(|_| round.may_command) {
+            let tracked = self.blocks.entry(block.id).or_insert(found);
+            if matches!(tracked.phase, Phase::Found(_)) || now >= tracked.since + PROPOSAL_TIMEOUT {
+                (tracked.phase, tracked.since) = (Phase::Proposed(None), now);
+                self.proposals.push(BlockOp::CommitRecovery(finished));
+            }
+            return true;
+        }
         let (plan, of_group) = Group::of(stored)
             .map(|group| state.plan_recovery((stored, &group), holders, began, now))
             .unzip();
@@ -134,8 +144,6 @@ impl Recoveries {
             tracing::warn!(%block, "giving up an empty block whose DataNodes have not registered");
             self.proposals.push(BlockOp::GiveUp(block));
         }
-        let found =
-            Tracked { phase: Phase::Found(round.progress.applied), since: now, began, attempts: 0 };
         if !round.may_command || (participants.is_empty() && !is_void) || !has_room {
             self.forget(state, block.id);
             // The next heartbeats may show that the absent DataNodes cannot have a stripe either.

@@ -4,13 +4,13 @@ mod plan;
 
 use std::time::{Duration, Instant};
 
-use metafs_namespace::blocks::{FileBlock, Target};
+use metafs_namespace::blocks::{Block, FileBlock, Target};
 
 use crate::datanode::Datanode;
 use crate::rules::groups::Group;
 use crate::rules::{Condition, Holder};
 use crate::state::State;
-use crate::{Location, ReplicaState};
+use crate::{Location, ReplicaState, Version};
 use plan::{Part, Presence};
 pub(crate) use plan::{Plan, has_more_data};
 
@@ -26,6 +26,15 @@ fn presence(datanode: &Datanode, now: Instant) -> Presence {
 }
 
 impl State {
+    /// Returns an open group as its writer has finished it, if DataNodes have reported enough of
+    /// that, and no attempt of a recovery can have changed their blocks.
+    pub fn finished_group(&self, row: &FileBlock) -> Option<Block> {
+        let block = *self.leadership.as_ref()?.finished_groups.get(&row.block.id)?;
+        let is_untouched = row.recovery?.stamp.is_none() && block.is_same_version(&row.block);
+        let is_reported = self.has_replica(Version { block, striping: row.striping });
+        (is_untouched && is_reported && block.length > 0).then_some(block)
+    }
+
     /// Plans the recovery of an open group, which this leader knows of since `began`. Also returns
     /// the participants.
     pub fn plan_recovery(

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_namespace::blocks::{FileBlock, Target};
+use metafs_namespace::blocks::{Block, FileBlock, Target};
 use metafs_namespace::settings::Service;
 use metafs_types::striping::{GroupId, MAX_WIDTH};
 use rand::seq::SliceRandom as _;
@@ -42,6 +42,15 @@ impl Datanodes {
             Some(Location { index: Some(index), ..state.locate_target(target, now)? })
         };
         (0..MAX_WIDTH).zip(targets).filter(|(_, own)| !own.is_hole()).filter_map(locate).collect()
+    }
+
+    /// Remembers the length with which a writer wants to close an open group. If the writer dies
+    /// before the reports arrive, this leader needs no recovery, which would keep only full stripes.
+    pub fn note_final_length(&self, group: Block) {
+        if let Some(leadership) = &mut self.state.write().leadership {
+            leadership.finished_groups.insert(group.id, group);
+            leadership.changed.insert(group.id);
+        }
     }
 
     /// Whether `row` is an open group that the live DataNodes cannot recover.

@@ -49,13 +49,24 @@ pub(super) fn pipeline_of(
     striping: Option<Striping>,
     targets: &[Target],
 ) -> Result<Vec<Target>, FsError> {
-    let mut pipeline = targets.to_vec();
-    let Some(striping) = striping else { return Ok(pipeline) };
-    let (data, width) = (usize::from(striping.data), usize::from(striping.width()));
+    striping.map_or_else(|| Ok(targets.to_vec()), |own| fill(own, own.data.into(), targets))
+}
+
+/// Like [`pipeline_of`], after a failure. The writer of a short group names only the DataNodes that
+/// have got bytes.
+pub(super) fn updated_pipeline_of(
+    striping: Option<Striping>,
+    targets: &[Target],
+) -> Result<Vec<Target>, FsError> {
+    striping.map_or_else(|| Ok(targets.to_vec()), |own| fill(own, 1, targets))
+}
+
+fn fill(striping: Striping, least: usize, targets: &[Target]) -> Result<Vec<Target>, FsError> {
+    let (mut pipeline, width) = (targets.to_vec(), usize::from(striping.width()));
     let (all, used) = (targets.len(), targets.iter().filter(|target| !target.is_hole()).count());
-    if used < data || all > width {
+    if used < least || all > width {
         let message = format!(
-            "A group of this file needs {data} to {width} DataNodes, but the pipeline has {used} \
+            "A group of this file needs {least} to {width} DataNodes, but the pipeline has {used} \
              in {all} places"
         );
         return Err(FsError::new(ErrorKind::Io, message));

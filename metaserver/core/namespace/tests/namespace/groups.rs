@@ -171,6 +171,8 @@ fn a_recovery_cuts_or_drops_the_open_group_and_takes_nothing_from_a_snapshot() {
         fs.must(Mutation::RecoverLease { path: "/f".into(), holder: "other".into() });
         let started = fs.apply(Op::Blocks(BlockOp::StartRecovery(open))).unwrap();
         let Reply::GenerationStamp(generation_stamp) = started else { panic!() };
+        let as_written = BlockOp::CommitRecovery(Block { length: 7 * CELL, ..open });
+        assert_refused(fs.apply(Op::Blocks(as_written)), ErrorKind::Io, "does not match");
         let recovered = Block { generation_stamp, length, ..open };
         fs.apply(Op::Blocks(BlockOp::CommitRecovery(recovered))).unwrap();
         let lengths = ["/f", "/.snapshot/s/f"].map(|path| fs.status(path).unwrap().length);

@@ -30,6 +30,9 @@ use crate::proto::hdfs::{
     UpdateBlockForPipelineResponseProto, UpdatePipelineRequestProto,
 };
 
+/// The UUID of `DatanodeID.EMPTY_DATANODE_ID`, which a writer sends for an index that it does not use.
+const NO_DATANODE: &str = "null";
+
 /// Returns the inode that a client has opened, from the id in its request. Checks its right.
 pub(super) async fn opened_inode(
     call: &Call<'_>,
@@ -389,10 +392,14 @@ pub(super) async fn update_pipeline(call: &mut Call<'_>, request: &[u8]) -> Call
         Box::pin(call.write(Mutation::NewGenerationStamp { holder, block })).await?;
     }
     let kept = Vec::from_iter(new_nodes.iter().map(|node| node.datanode_uuid.clone()));
+    let is_group = GroupId::of(old_block.block_id).is_some();
     let pipeline = new_nodes
         .into_iter()
         .zip(storage_ids)
-        .map(|(node, storage)| Target { datanode: node.datanode_uuid, storage })
+        .map(|(node, storage)| match is_group && node.datanode_uuid == NO_DATANODE {
+            true => Target::hole(),
+            false => Target { datanode: node.datanode_uuid, storage },
+        })
         .collect();
     let mutation = Mutation::UpdatePipeline {
         holder: client_name,

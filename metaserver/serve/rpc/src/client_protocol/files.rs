@@ -259,6 +259,13 @@ async fn may_complete(
     }
     let Some(FileEnd { penultimate, last: stored, layout, .. }) = end else { return Ok(true) };
     let datanodes = call.backend().datanodes();
+    if let Some((last, row)) = last.zip(stored.as_ref())
+        && row.striping.is_some()
+        && row.is_being_written()
+        && last.is_same_version(&row.block)
+    {
+        datanodes.note_final_length(*last);
+    }
     if let Some(penultimate) = penultimate
         && !blocks::is_confirmed(datanodes, Version::from(&penultimate)).await
     {

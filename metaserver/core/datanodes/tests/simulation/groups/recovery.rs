@@ -8,7 +8,7 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::Service;
 use metafs_namespace::{Mutation, Op};
 
-use super::model::{STRIPING, internal};
+use super::model::{FULL, STRIPING, internal};
 use crate::clients::path;
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::datanode::{number, replica};
@@ -87,6 +87,23 @@ fn a_recovery_keeps_the_full_stripes_and_the_short_indices_are_rebuilt() {
     cluster.run(60);
     assert_eq!(cluster.closed_with(id), Some(2));
     assert_eq!(cluster.places(id).map(|own| own.len()), [1; 5]);
+}
+
+#[test]
+fn a_group_keeps_the_length_that_its_writer_has_named_only_if_enough_blocks_have_it() {
+    for (finalized, length) in [(3, FULL), (2, STRIPING.stripe())] {
+        let (mut cluster, id) = open_group("11111");
+        let group = Block { length: FULL, ..cluster.stored(id).unwrap().block.block };
+        cluster.known().note_final_length(group);
+        for (index, datanode) in (0..finalized).zip(&mut cluster.datanodes) {
+            datanode.store(replica(internal(group, index), ReplicaState::Finalized));
+        }
+        cluster.run(5);
+        assert_eq!(cluster.closed_with(id), None);
+        cluster.revoke_lease(id);
+        cluster.run(5);
+        assert_eq!(cluster.stored(id).unwrap().block.block.length, length);
+    }
 }
 
 /// HDFS-17094.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use metafs_format::Format;
 
 use crate::batch::Batch;
-use crate::blocks::groups::{GROUP_NUMBERS, pipeline_of};
+use crate::blocks::groups::{GROUP_NUMBERS, pipeline_of, updated_pipeline_of};
 use crate::blocks::{AddedBlock, Block, BlockOwner, FileBlock, MAX_BLOCKS, Target};
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
 use crate::features::{CUT_BACK, SHORTER_COMMIT};
@@ -487,8 +487,10 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             let striping = file.body.striping();
             // Only its commit gives a group a length.
             let length = if striping.is_some() { stored.length } else { next.length };
-            let row =
-                FileBlock::written(Block { length, ..next }, pipeline_of(striping, pipeline)?);
+            let row = FileBlock::written(
+                Block { length, ..next },
+                updated_pipeline_of(striping, pipeline)?,
+            );
             self.replace_last(&file, &row)?;
             if let Some(before) = &file.last {
                 self.adopt_replicas(before, next.generation_stamp)?;

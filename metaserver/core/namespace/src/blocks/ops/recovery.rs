@@ -185,7 +185,14 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             // The DataNode repeats the call.
             return Ok(Reply::Done);
         }
-        let is_current = |recovery: &Recovery| recovery.stamp == Some(block.generation_stamp);
+        let is_current = |recovery: &Recovery| match recovery.stamp {
+            Some(stamp) => stamp == block.generation_stamp,
+            None => {
+                stored.striping.is_some()
+                    && block.is_same_version(&stored.block)
+                    && block.length > 0
+            }
+        };
         let Some(recovery) = stored.recovery.filter(is_current) else {
             let message = format!(
                 "The recovery id {} does not match the current recovery of {}",

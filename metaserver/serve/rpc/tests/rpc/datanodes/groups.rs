@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use metafs_datanodes::{Heartbeat, Manager, Progress, StorageReport};
 use metafs_frontend::Backend;
-use metafs_namespace::blocks::BlockChanges;
+use metafs_namespace::blocks::{BlockChanges, Target};
 use metafs_namespace::{Format, Mutation, View};
 use metafs_rpc::proto::hdfs::ReportBadBlocksRequestProto;
 use metafs_rpc::proto::hdfs::namenode::{GetBlocksRequestProto, GetBlocksResponseProto};
@@ -47,6 +47,18 @@ fn closed_group(server: &Server) -> (Client, ExtendedBlockProto, Vec<Datanode>) 
     (writer.client, group, datanodes)
 }
 
+/// Lets the block manager work as it would in so many seconds.
+fn step(server: &Server, manager: &mut Manager, seconds: u64) {
+    let backend: &dyn Backend = &*server.backend;
+    let progress = Progress { applied: backend.state_id(), backed_up: None };
+    let now = Instant::now() + Duration::from_secs(seconds);
+    let rows = server.backend.copy_of_rows();
+    let outcome = manager.step(&View::new(&rows).unwrap(), BlockChanges::default(), progress, now);
+    for op in outcome.unwrap().proposals {
+        server.backend.apply(Op::Blocks(op)).unwrap();
+    }
+}
+
 #[track_caller]
 fn assert_indices(group: &LocatedBlockProto, datanodes: &[Datanode], indices: &[u8]) {
     assert_eq!((group.block_indices(), group.block_tokens.len()), (indices, indices.len()));
@@ -65,6 +77,22 @@ fn a_file_closes_only_with_enough_distinct_indices() {
 }
 
 #[test]
+fn a_writer_that_dies_while_complete_waits_for_reports_loses_no_byte() {
+    let server = start();
+    let (mut writer, group, mut datanodes) = open_group(&server);
+    let mut manager = Manager::new(server.backend.shared_datanodes(), 1, Instant::now());
+    assert!(!writer.complete(Some(&group)));
+    for index in [0_u8, 1, 6, 7, 8] {
+        datanodes[usize::from(index)].has_received(&internal(&group, index));
+    }
+    let recover = Mutation::RecoverLease { path: "/f".into(), holder: "other".into() };
+    crate::inline::mutate(&server, recover);
+    (1..20).for_each(|seconds| step(&server, &mut manager, seconds));
+    let file = locations(&mut writer.client, "/f", 0, CELL);
+    assert_eq!((file.file_length, file.under_construction), (2 * CELL, false));
+}
+
+#[test]
 fn an_open_group_keeps_its_indices_around_a_hole_and_shows_no_bytes() {
     let server = start();
     let (mut writer, group, datanodes) = open_group(&server);
@@ -79,11 +107,19 @@ fn an_open_group_keeps_its_indices_around_a_hole_and_shows_no_bytes() {
         new_nodes: datanodes.iter().map(|own| own.registration.datanode_id.clone()).collect(),
         storage_ids: datanodes.iter().map(|own| own.storage().storage_uuid).collect(),
     };
-    (request.new_nodes[1], request.storage_ids[1]) = Default::default();
+    // Hadoop's client leaves out the DataNode that has failed, and those that have got no byte.
+    for index in 1..6 {
+        request.new_nodes[index] = Default::default();
+        request.new_nodes[index].datanode_uuid = "null".into();
+        request.storage_ids[index].clear();
+    }
     writer.client.call("updatePipeline", &request).message::<()>();
+    let rows = server.backend.copy_of_rows();
+    let stored = View::new(&rows).unwrap().block_by_id(request.old_block.block_id).unwrap();
+    assert!(stored.unwrap().block.pipeline.unwrap()[1..6].iter().all(Target::is_hole));
     let file = locations(&mut writer.client, "/f", 0, CELL);
     assert_eq!((file.file_length, file.is_last_block_complete), (0, true));
-    assert_indices(&file.last_block.unwrap(), &datanodes, &[0, 2, 3, 4, 5, 6, 7, 8]);
+    assert_indices(&file.last_block.unwrap(), &datanodes, &[0, 6, 7, 8]);
 }
 
 /// HDFS-17094.
@@ -118,13 +154,9 @@ fn a_repair_excludes_an_index_that_exists_and_is_no_source() {
     let long_ago = Instant::now().checked_sub(Duration::from_secs(40)).unwrap();
     server.backend.shared_datanodes().heartbeat(uuid, heartbeat, long_ago).unwrap();
 
-    let backend: &dyn Backend = &*server.backend;
     let mut manager = Manager::new(server.backend.shared_datanodes(), 1, Instant::now());
     let mut repairs = (1..20).filter_map(|seconds| {
-        let progress = Progress { applied: backend.state_id(), backed_up: None };
-        let now = Instant::now() + Duration::from_secs(seconds);
-        let rows = server.backend.copy_of_rows();
-        manager.step(&View::new(&rows).unwrap(), BlockChanges::default(), progress, now).unwrap();
+        step(&server, &mut manager, seconds);
         let mut commands = datanodes.iter_mut().flat_map(|own| own.heartbeat().cmds);
         commands.find_map(|command| command.blk_ec_reconstruction_cmd)
     });
