@@ -169,6 +169,8 @@ impl Manager {
         if let Some(leadership) = &mut state.leadership {
             if stored.is_none_or(|own| !own.block.is_being_written()) {
                 leadership.close_requests.remove(id);
+            }
+            if stored.map_or(is_write_over, |own| !own.block.is_being_written()) {
                 leadership.finished_groups.remove(&id);
             }
             let is_recent = stored.is_some_and(|own| own.is_recent);
