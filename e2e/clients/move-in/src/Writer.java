@@ -1,10 +1,13 @@
 import java.net.URI;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import org.apache.hadoop.fs.CreateFlag;
 import org.apache.hadoop.fs.FSDataOutputStream;
 import org.apache.hadoop.fs.FileStatus;
 import org.apache.hadoop.fs.FileSystem;
@@ -33,6 +36,8 @@ public final class Writer {
   private final Map<Path, Map<Path, String>> remembered = new TreeMap<>();
   /** The SHA-256 of what was flushed to each. */
   private final Map<Path, String> abandoned = new TreeMap<>();
+  /** What each will write at the next comparison. */
+  private final Map<FSDataOutputStream, byte[]> idleAppends = new HashMap<>();
 
   private Writer() throws Exception {}
 
@@ -120,7 +125,7 @@ public final class Writer {
     remembered.put(root, describe(root));
   }
 
-  /** Adds a tree of striped files, and abandons a file in its first group. */
+  /** Adds a tree of striped files, and leaves others open: in a group, and between groups. */
   private void addStriped(Path root) throws Exception {
     Stripes.createDirectory(fs, root);
     for (int length : new int[] {0, 1, 5000, Stripes.GROUP, 2 * Stripes.GROUP + 7}) {
@@ -134,7 +139,24 @@ public final class Writer {
     Contents.create(FileSystem.newInstance(conf), file).write(sent);
     fs.rename(file, root.suffix("-abandoned"));
     abandoned.put(root.suffix("-abandoned"), Contents.sha256(sent));
+    byte[] content = Contents.bytes(50_001);
+    byte[] first = Arrays.copyOf(content, 25_001);
+    reopen(root, root.suffix("-reopened"), first);
+    abandoned.put(root.suffix("-reopened"), Contents.sha256(first));
+    FSDataOutputStream idle = reopen(root, root.suffix("-continued"), first);
+    abandoned.put(root.suffix("-continued"), Contents.sha256(content));
+    idleAppends.put(idle, Arrays.copyOfRange(content, first.length, content.length));
     remember(root);
+  }
+
+  /** Writes a file with the policy of a directory, and opens it for an append. */
+  private FSDataOutputStream reopen(Path directory, Path file, byte[] content) throws Exception {
+    Path inside = new Path(directory, file.getName());
+    try (FSDataOutputStream out = Contents.create(fs, inside)) {
+      out.write(content);
+    }
+    fs.rename(inside, file);
+    return connect().append(file, EnumSet.of(CreateFlag.APPEND, CreateFlag.NEW_BLOCK), 4096, null);
   }
 
   /** Flushes without recording a length, as HBase does, and never closes the file. */
@@ -148,6 +170,11 @@ public final class Writer {
 
   /** Recovers the abandoned files, reads everything, and returns the number of paths. */
   private int compare() throws Exception {
+    for (FSDataOutputStream out : idleAppends.keySet()) {
+      out.write(idleAppends.get(out));
+      out.close();
+    }
+    idleAppends.clear();
     int count = abandoned.size();
     for (Path file : abandoned.keySet()) {
       // Each call of recoverLease starts the recovery again.

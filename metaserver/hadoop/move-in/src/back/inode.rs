@@ -8,6 +8,7 @@ use metafs_namespace::inode::{Body, FileBody, Inode, ROOT};
 use metafs_namespace::snapshots::DOT_SNAPSHOT;
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
+use metafs_namespace::striping::GroupId;
 use metafs_namespace::xattr::{XAttrName, XAttrNamespace};
 
 use super::{Obstacle, versions};
@@ -83,6 +84,22 @@ impl Whole {
             Some("has a block that the pool has not given out")
         } else {
             None
+        }
+    }
+
+    /// A NameNode takes the last group of an open file for unfinished, and its recovery would cut
+    /// or pad a partial stripe. So such a committed group gets an empty successor, whose id is
+    /// counted in `info`. The writer's next `addBlock` receives that one, and a recovery drops it.
+    pub fn protect_last_group(&mut self, info: &mut Info) {
+        if self.inode.file().is_some_and(|file| file.lease.is_some())
+            && let Some(last) = self.blocks.last().filter(|last| !last.is_being_written())
+            && last.striping.is_some_and(|it| !last.block.length.is_multiple_of(it.stripe()))
+            && let Some(counted) = info.last_group.and_then(GroupId::of)
+        {
+            let id = GroupId::numbered(counted.number() + 1).get();
+            let empty = Block { id, generation_stamp: info.last_stamp, length: 0 };
+            self.blocks.push(FileBlock::written(empty, Vec::new()));
+            info.last_group = Some(id);
         }
     }
 

@@ -149,7 +149,7 @@ pub fn write(
         let mut writer = Writer::new(out, target.layout_version).map_err(walk::not_written)?;
         let walked = walk::walk(&source, &mut writer, &mut |it| progress(format!("wrote {it}")))?;
         writer.ec_policies(source.ec_policies.clone()).map_err(walk::not_written)?;
-        writer.finish(&source.info, &walked.snapshottable).map_err(walk::not_written)?;
+        writer.finish(&walked.info, &walked.snapshottable).map_err(walk::not_written)?;
         Ok::<_, BackError>(walked.written)
     })?;
     verify::verify(&source, directory, &image, progress)?;

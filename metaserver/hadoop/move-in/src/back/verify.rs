@@ -25,7 +25,6 @@ pub(super) fn verify(
     same("seen_txid", source.info.txid, directory.seen_txid()?)?;
     // The seal hides the layout version in that file.
     same("VERSION", &source.version, &Version { layout: image.layout, ..directory.version })?;
-    same("the record of the counters", source.info, image.info)?;
     same("the list of erasure coding policies", &source.ec_policies, &image.ec_policies()?)?;
     let mut comparison = Comparison {
         image: &image,
@@ -34,6 +33,7 @@ pub(super) fn verify(
         open_files: &mut image.open_files(),
     };
     let walked = walk(source, &mut comparison, &mut |it| progress(format!("verified {it}")))?;
+    same("the record of the counters", walked.info, image.info)?;
     same("a further directory", None, comparison.entries.next().transpose()?)?;
     same("a further inode", None, comparison.inodes.next().transpose()?)?;
     same("a further open file", None, comparison.open_files.next().transpose()?)?;

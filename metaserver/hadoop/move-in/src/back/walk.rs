@@ -6,7 +6,7 @@ use std::collections::{HashSet, VecDeque};
 use std::io::{self, Write};
 use std::ops::{Bound, ControlFlow};
 
-use metafs_hdfs_storage::image::{self, MAX_ENTRIES, Writer};
+use metafs_hdfs_storage::image::{self, Info, MAX_ENTRIES, Writer};
 use metafs_namespace::acl::AclEntry;
 use metafs_namespace::inode::{Dentry, Inode, Kind, ROOT};
 use metafs_namespace::keys::{self, table};
@@ -56,6 +56,8 @@ impl<W: Write> Output for Writer<W> {
 pub(super) struct Walked {
     pub written: Written,
     pub snapshottable: Vec<u64>,
+    /// The counters, with the groups that the walk has added.
+    pub info: Info,
 }
 
 /// `progress` gets what is done, such as "5 of 9 inodes".
@@ -64,7 +66,8 @@ pub(super) fn walk(
     out: &mut dyn Output,
     progress: &mut dyn FnMut(String),
 ) -> Result<Walked, BackError> {
-    let (walked, open, obstacles, places) = Default::default();
+    let walked = Walked { info: source.info, ..Walked::default() };
+    let (open, obstacles, places) = Default::default();
     let mut walk = Walk { source, out, progress, walked, open, obstacles, places };
     let live = walk.directories()?;
     walk.inodes(&live)?;
@@ -188,7 +191,7 @@ impl Walk<'_> {
         }
     }
 
-    fn inode(&mut self, whole: Whole) -> Result<(), BackError> {
+    fn inode(&mut self, mut whole: Whole) -> Result<(), BackError> {
         let (inode, mut is_hindered) = (&whole.inode, false);
         self.places.remove(inode);
         for obstacle in whole.obstacles(self.source.version.layout) {
@@ -201,7 +204,7 @@ impl Walk<'_> {
         if let Some(how) = whole.damage(&self.source.info) {
             return Err(BackError::Damaged(format!("inode {} {how}", inode.id)));
         }
-        let Walked { written, snapshottable } = &mut self.walked;
+        let Walked { written, snapshottable, info } = &mut self.walked;
         if let Some(file) = inode.file() {
             written.files += 1;
             written.length = written.length.saturating_add(file.length);
@@ -212,6 +215,7 @@ impl Walk<'_> {
             written.directory_access_times += u64::from(inode.atime != 0);
             snapshottable.extend(inode.is_snapshottable().then_some(inode.id));
         }
+        whole.protect_last_group(info);
         self.out.inode(whole.convert(self.source.version.layout))
     }
 }

@@ -407,6 +407,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                     commit(stored, written, file.body.block_capacity(), self.state.format)?;
                 self.replace_last(&file, &committed)?;
             }
+            // An image of HDFS does not show that this group was committed before the append.
+            (
+                Some(FileBlock { block, striping: Some(_), has_unknown_pipeline: true, .. }),
+                None,
+            ) if block.length > 0 => {
+                self.replace_last(&file, &FileBlock::committed(*block))?;
+            }
             (Some(stored), None) if stored.is_being_written() => return Ok(Reply::Bool(false)),
             (None, Some(written)) => {
                 let message = format!("Cannot complete {path}: it has no block {written}");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use metafs_hdfs_storage::image::{Image, Inode};
+use metafs_hdfs_storage::image::{Block, Body, Image, Inode};
 use metafs_move_in::back::Written;
 use metafs_move_in::rehearsal;
 use metafs_namespace::acl::{AclChange, parse_acl_spec};
@@ -75,7 +75,18 @@ fn an_image_goes_back_with_the_records_that_the_name_node_wrote() {
             let original = Image::open(&sample.image.path).unwrap();
             let (back, _, root) = sample.imported().go_back(original.layout).unwrap();
             let image = Image::open(&back.image.path).unwrap();
-            assert_eq!(inodes(&image), inodes(&original));
+            let mut expected = inodes(&original);
+            // A striped file that is open for an append also gets an empty group.
+            for inode in expected.values_mut().filter(|it| it.name == b"appended") {
+                if let Body::File(file) = &mut inode.body
+                    && file.ec_policy.is_some()
+                    && file.holder.is_some()
+                {
+                    let (id, stamp) = (image.info.last_group.unwrap(), image.info.last_stamp);
+                    file.blocks.push(Block { id, stamp, length: 0 });
+                }
+            }
+            assert_eq!(inodes(&image), expected);
             let entries = |it: &Image| BTreeMap::from_iter(it.entries().map(Result::unwrap));
             assert_eq!(entries(&image), entries(&original));
             let open = |it: &Image| BTreeMap::from_iter(it.open_files().map(Result::unwrap));
