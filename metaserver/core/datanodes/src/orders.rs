@@ -1,7 +1,8 @@
 //! What the leader wants DataNodes to do. The manager gives the orders, and heartbeats fetch them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::Block;
@@ -84,6 +85,8 @@ pub(crate) struct Orders {
     /// Likewise.
     pub repairs: BTreeMap<u64, RepairCommand>,
     pub balancer_bandwidth: Option<u64>,
+    /// When the leader last undid the move of an internal block from this DataNode, by target rack.
+    pub undone_moves: BTreeMap<Arc<str>, Instant>,
     /// See [`crate::rules::Standing::is_verified`].
     pub is_verified: bool,
     /// The lease of the report that will verify the DataNode.
@@ -104,7 +107,16 @@ pub(crate) struct Orders {
     pub awaited_types: Vec<StorageType>,
 }
 
+/// The Balancer gives up within this time if it finds nothing to move.
+const UNDONE_MOVE_TIME: Duration = Duration::from_secs(3600);
+
 impl Orders {
+    /// The racks to which a tool has recently moved internal blocks of this DataNode in vain.
+    pub fn refused_racks(&self, now: Instant) -> impl Iterator<Item = &Arc<str>> {
+        let recent = self.undone_moves.iter().filter(move |(_, at)| now < **at + UNDONE_MOVE_TIME);
+        recent.map(|(rack, _)| rack)
+    }
+
     /// Stops relying on the DataNode's replicas until it sends a new full report.
     pub fn distrust(&mut self) {
         (self.is_verified, self.is_drained, self.verifying_lease) = (false, false, None);

@@ -62,13 +62,17 @@ async fn blocks(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         let message = format!("Datanode {uuid:.256} not found.");
         return Err(FsError::new(ErrorKind::HadoopIllegalArgument, message).into());
     }
-    let sample = move || backend.datanodes().sample(&uuid, kind, min_length, MAX_BLOCKS);
+    let source = uuid.clone();
+    let sample = move || backend.datanodes().sample(&source, kind, min_length, MAX_BLOCKS);
     let stopped = |_| RpcError::io("The server is stopping");
     let sample = tokio::task::spawn_blocking(sample).await.map_err(stopped)?;
     let (datanodes, now) = (call.backend().datanodes(), Instant::now());
     let (mut blocks, mut hot) = (Vec::new(), Vec::new());
     let mut take = |version: Version, wanted: &mut u64| {
-        if *wanted > 0 && version.block.length >= min_length {
+        if *wanted > 0
+            && version.block.length >= min_length
+            && !datanodes.is_move_futile(&uuid, version, now)
+        {
             // The Balancer moves one internal block of a group.
             let length = version.block.length;
             let moved = version.striping.map_or(length, |own| own.internal_length(length, 0));

@@ -1,5 +1,7 @@
 //! Checks a committed group, and counts the groups among the findings.
 
+use std::time::Instant;
+
 use metafs_namespace::blocks::FileBlock;
 
 use super::copies::Attempt;
@@ -10,6 +12,30 @@ use crate::row::FIRST_GROUP;
 use crate::rules::groups::Group;
 use crate::rules::{Holder, Priority, Surplus};
 use crate::state::State;
+
+/// Records it if `deleted` is the copy that a tool has made in another rack, and its source stays.
+fn note_undone_move(
+    state: &mut State,
+    group: &Group,
+    deleted: &Holder,
+    kept: &[&Holder],
+    now: Instant,
+) {
+    let rack = &deleted.standing.rack;
+    let is_source = |own: &&&Holder| {
+        own.is_moved && own.index() == deleted.index() && own.standing.rack != *rack
+    };
+    if deleted.is_good(&group.part(deleted))
+        && let Some(source) = kept.iter().find(is_source)
+        && let Some(datanode) = state.datanodes.at_mut(source.datanode)
+    {
+        if datanode.orders.refused_racks(now).all(|own| own != rack) {
+            let from = &datanode.registration.host_name;
+            tracing::warn!(group = %group.block, ?from, ?rack, "undoing a move to a rack with too many blocks of its group");
+        }
+        datanode.orders.undone_moves.insert(rack.clone(), now);
+    }
+}
 
 impl Manager {
     /// Returns whether the group has no spare index in service, and can expect one.
@@ -43,12 +69,14 @@ impl Manager {
         if !is_readable {
             return false;
         }
+        let has_fallback = round.is_tiering || !row.tier.copy_fallbacks().is_empty();
         let Surplus { delete, keep, is_postponed } =
-            group.surplus(row.tier, holders, round.spread, needs_room);
+            group.surplus((row.tier, has_fallback), holders, round.spread, needs_room);
         if is_postponed || !(round.may_command || delete.is_empty()) {
             self.postpone(state, id, holders);
         }
         for holder in delete.into_iter().filter(|_| round.may_command) {
+            note_undone_move(state, &group, holder, &keep, round.now);
             let keep = keep.iter().map(|own| (group.part(own), own.storage)).collect();
             if !deletions::order_beside(state, holder, Some(keep), round.now) {
                 self.findings.throttled.blocks.insert(id);

@@ -8,9 +8,9 @@ use metafs_types::striping::{GroupId, MAX_WIDTH};
 use rand::seq::SliceRandom as _;
 
 use super::Datanodes;
-use crate::Location;
 use crate::rules::groups::Group;
 use crate::rules::{Condition, Holder};
+use crate::{Location, Version};
 
 /// Puts the best replica of each index first. Two kinds of repetition go to the end:
 ///
@@ -56,6 +56,17 @@ impl Datanodes {
     /// Whether `row` is an open group that the live DataNodes cannot recover.
     pub fn is_open_group_lost(&self, row: &FileBlock, now: Instant) -> bool {
         self.state.read().is_open_group_lost(row, now)
+    }
+
+    /// Whether the Balancer has lately moved blocks of a DataNode to a rack that may take no more of
+    /// this group. It counts such a move as progress, so it would never end.
+    pub fn is_move_futile(&self, uuid: &str, version: Version, now: Instant) -> bool {
+        let Some(group) = version.group() else { return false };
+        let state = self.state.read();
+        let Some(source) = state.datanodes.get(uuid) else { return false };
+        source.orders.refused_racks(now).any(|rack| {
+            group.fills_rack(&state.row_holders(group.id.get(), now), rack, state.spread(now))
+        })
     }
 
     /// Counts the groups of which a DataNode has reported a block.

@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::scenarios::admin_state;
 
 /// Starts a DataNode for each initial of a storage type.
-fn cluster(initials: &str, policy: StoragePolicy) -> Cluster {
+pub fn cluster(initials: &str, policy: StoragePolicy) -> Cluster {
     let all = [StorageKind::Disk, StorageKind::Ssd, StorageKind::Archive, StorageKind::Nvdimm];
     let mut cluster = Cluster::new(initials.len());
     for (datanode, initial) in cluster.datanodes.iter_mut().zip(initials.chars()) {

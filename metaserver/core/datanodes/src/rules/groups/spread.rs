@@ -61,6 +61,12 @@ impl Group {
         spread.per_rack(self.wanted().count()).max(self.striping.parity.into())
     }
 
+    /// Whether a rack may take no further index.
+    pub fn fills_rack(&self, holders: &[Holder], rack: &str, spread: Spread) -> bool {
+        let near = self.staying(holders).into_iter().filter(|own| *own.standing.rack == *rack);
+        Indices::from_iter(near.map(Holder::index)).count() >= self.rack_limit(spread)
+    }
+
     /// The good replicas in service, and those in maintenance of the other indices.
     pub fn staying<'a>(&self, holders: &'a [Holder]) -> Vec<&'a Holder> {
         let present = self.indices(holders, Holder::counts);

@@ -4,6 +4,7 @@ mod histories;
 mod leaving;
 mod locations;
 pub mod model;
+mod moves;
 mod recovery;
 mod repairs;
 mod reserves;
