@@ -107,7 +107,7 @@ pub(crate) struct Orders {
     pub awaited_types: Vec<StorageType>,
 }
 
-/// The Balancer gives up within this time if it finds nothing to move.
+/// This is meant to outlast the idle iterations after which the Balancer gives up.
 const UNDONE_MOVE_TIME: Duration = Duration::from_secs(3600);
 
 impl Orders {
