@@ -262,6 +262,10 @@ impl Fsck {
         if file.is_in_snapshot() {
             return out.write(&format!("{path}: not deleted, because it is in a snapshot\n")).await;
         }
+        if needs_stopped {
+            let message = format!("{path} was not deleted: {}", report::NEEDS_STOPPED);
+            return Err(FsError::new(ErrorKind::Io, message));
+        }
         let striping = file.status.ec_policy.map(|policy| policy.striping);
         let may_return = |block| {
             datanodes.may_return(
@@ -270,8 +274,7 @@ impl Fsck {
                 Instant::now(),
             )
         };
-        if needs_stopped
-            || datanodes.blocks_status().is_none_or(|status| status.paused)
+        if datanodes.blocks_status().is_none_or(|status| status.paused)
             || file.lost_blocks(datanodes).any(may_return)
         {
             let message = format!(

@@ -85,7 +85,12 @@ fn fsck_does_not_call_a_file_healthy_that_needs_a_datanode_stopped_for_maintenan
     let advice = "Start them again";
     fsck(&server, "path=/d", &["CORRUPT BLOCK GROUPS:\t1\n", advice], "is CORRUPT");
     fsck(&server, "path=/replicated", &["MISSING BLOCKS:\t1\n", advice], "is CORRUPT");
-    fsck(&server, "path=/d&delete=1", &["/d/f was not deleted"], "FAILED");
+    fsck(
+        &server,
+        "path=/d&delete=1",
+        &["/d/f was not deleted: The file needs DataNodes"],
+        "FAILED",
+    );
 
     report(&server, group, "h", 7, CELL);
     fsck(&server, "path=/d", &[" Missing internal blocks:\t2 "], "is HEALTHY");
