@@ -138,7 +138,7 @@ impl Manager {
             (_, Some(_)) if tiered == Some(0) => {}
             (_, Some(stored)) => match group {
                 Some(group) => {
-                    if self.check_group(state, round, (&stored.block, group), &holders, may_copy) {
+                    if self.check_group(state, round, (stored, group), &holders, may_copy) {
                         self.topology.keep_waiting(id, &entering.unwrap_or_default());
                     }
                 }

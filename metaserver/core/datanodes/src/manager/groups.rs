@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::blocks::StoredBlock;
 
 use super::copies::Attempt;
 use super::round::Round;
@@ -30,7 +30,7 @@ fn note_undone_move(
         && let Some(datanode) = state.datanodes.at_mut(source.datanode)
     {
         if datanode.orders.refused_racks(now).all(|own| own != rack) {
-            let from = &datanode.registration.host_name;
+            let from = datanode.registration.address();
             tracing::warn!(group = %group.block, ?from, ?rack, "undoing a move to a rack with too many blocks of its group");
         }
         datanode.orders.undone_moves.insert(rack.clone(), now);
@@ -43,14 +43,16 @@ impl Manager {
         &mut self,
         state: &mut State,
         round: &Round,
-        (row, group): (&FileBlock, Group),
+        (stored, group): (&StoredBlock, Group),
         holders: &[Holder],
         may_copy: bool,
     ) -> bool {
-        let id = group.id.get();
+        let (id, row) = (group.id.get(), &stored.block);
         self.spread = Some(round.spread);
         let health = group.health(holders, round.spread);
-        let is_readable = health.in_service + health.leaving >= group.needed();
+        // An import can mistake an open group for a committed one. Only HDFS can then recover it.
+        let awaits_hdfs = round.is_following && stored.is_recent && group.is_unfinished(holders);
+        let is_readable = health.in_service + health.leaving >= group.needed() && !awaits_hdfs;
         self.findings.corrupt.set(id, health.corrupt > 0);
         self.findings.missing.set(id, !is_readable && !self.first_reports.is_due(id));
         let (mut needs_room, mut expects_spare) = (false, false);

@@ -5,12 +5,13 @@ use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::move_in::{Accepted, MoveIn, MoveOp, Obstacle, Seal};
 use metafs_namespace::settings::BackupMode;
-use metafs_namespace::{MemoryRows, Op, keys};
+use metafs_namespace::{MemoryRows, Mutation, Op, keys};
 use metafs_types::striping::GroupId;
 
+use crate::clients::{holder, path};
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::datanode::replica;
-use crate::groups::model::with_group;
+use crate::groups::model::{FULL, internal, with_group};
 use crate::restores::{restore, set_mode};
 
 /// Replaces the servers by new ones that have imported `image`, beside sealed NameNodes.
@@ -101,6 +102,34 @@ fn unreported_and_newer_blocks_prevent_the_takeover() {
     cluster.run(2);
     assert!(matches!(obstacles(&cluster)[..], [Obstacle::NewerBlocks(at)] if at.block == id));
     assert!(!cluster.known().is_namespace_behind());
+}
+
+#[test]
+fn an_unfinished_group_that_looks_complete_in_an_image_prevents_the_takeover() {
+    let mut cluster = Cluster::new(5);
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    let stored = cluster.stored(id).unwrap();
+    let group = Block { length: FULL, ..stored.block.block };
+    let store = |cluster: &mut Cluster, indices: u8, state| {
+        for (index, datanode) in (0..indices).zip(&mut cluster.datanodes) {
+            datanode.store(replica(internal(group, index), state));
+        }
+        cluster.run(60);
+    };
+    let (inode, last) = (stored.file, Some(group));
+    for mutation in [
+        Mutation::CompleteBlocks { path: path(id), inode, holder: holder(), last },
+        Mutation::AppendNewBlock { path: path(id), holder: holder(), host: None },
+    ] {
+        cluster.mutate(mutation).unwrap();
+    }
+    let image = cluster.rows.clone();
+    follow(&mut cluster, image);
+    store(&mut cluster, 4, ReplicaState::BeingWritten);
+    store(&mut cluster, 2, ReplicaState::Finalized);
+    assert_eq!(obstacles(&cluster), [Obstacle::MissingBlocks { count: 1, accepted: 0 }]);
+    store(&mut cluster, 3, ReplicaState::Finalized);
+    assert_eq!(obstacles(&cluster), []);
 }
 
 #[test]

@@ -270,6 +270,7 @@ impl fmt::Display for Obstacle {
                 f,
                 "{count} blocks have no replica on the DataNodes that report to this cluster, and \
                  {accepted} are accepted. Add the servers to the configuration of every DataNode. \
+                 Let HDFS recover the leases of striped files whose writers have died. \
                  If `hdfs fsck /` misses the blocks too, pass their number as --missing-in-hdfs"
             ),
             Self::NewerBlocks(Counters { block, stamp }) => write!(

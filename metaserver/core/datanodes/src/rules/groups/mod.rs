@@ -103,6 +103,14 @@ impl Group {
         self.readable(holders).count() >= self.needed()
     }
 
+    /// Whether too few indices are finished, so that restarts of their DataNodes would ruin the group.
+    pub fn is_unfinished(&self, holders: &[Holder]) -> bool {
+        let is_finished = |own: &Holder, part: &Block| {
+            has_data(own, part) && own.condition(part) != Condition::Finishing
+        };
+        self.indices(holders, is_finished).count() < self.needed()
+    }
+
     /// Whether the group may be readable only because DataNodes have several indices of it. A
     /// NameNode records any one of them, and ignores the others.
     pub fn depends_on_doubles(&self, holders: &[Holder]) -> bool {

@@ -106,6 +106,23 @@ fn a_group_keeps_the_length_that_its_writer_has_named_only_if_enough_blocks_have
     }
 }
 
+#[test]
+fn a_named_length_outlasts_a_check_whose_view_lacks_the_group() {
+    let (mut cluster, first) = open_group("11111");
+    let Block { id, generation_stamp, .. } = cluster.stored(first).unwrap().block.block;
+    let group = Block { id: id + 16, generation_stamp: generation_stamp + 1, length: FULL };
+    cluster.known().note_final_length(group);
+    cluster.run(2);
+    assert_eq!(cluster.begin_group(&[0, 1, 2, 3, 4]), group.id);
+    for (index, datanode) in (0..5).zip(&mut cluster.datanodes) {
+        datanode.store(replica(internal(group, index), ReplicaState::Finalized));
+    }
+    cluster.run(5);
+    cluster.revoke_lease(group.id);
+    cluster.run(5);
+    assert_eq!(cluster.stored(group.id).unwrap().block.block, group);
+}
+
 /// HDFS-17094.
 #[test]
 fn the_other_indices_keep_their_datanodes_when_a_stale_one_is_left_out() {
