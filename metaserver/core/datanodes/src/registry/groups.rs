@@ -76,6 +76,9 @@ impl Datanodes {
 
     /// Clients use only the first location of an index. They get corrupt blocks only if the others
     /// are too few.
+    ///
+    /// For a checksum, a DataNode uses the last location of an index, and fails if only an earlier
+    /// one answers. So a stale replica has a worse rank.
     pub(super) fn group_locations(&self, group: &Group, now: Instant) -> Vec<Location> {
         let state = self.state.read();
         let holders = state.row_holders(group.id.get(), now);
@@ -83,7 +86,8 @@ impl Datanodes {
         let is_bad = |own: &Holder| group.condition(own) == Condition::Corrupt;
         let rank = |own: &Holder| {
             let is_of_use = wanted.contains(own.index()) && !(is_readable && is_bad(own));
-            own.rank(&group.part(own)).filter(|_| is_of_use)
+            let rank = own.rank(&group.part(own)).filter(|_| is_of_use)?;
+            Some((rank, own.standing.is_stale))
         };
         let mut chosen: Vec<&Holder> = Vec::new();
         for of_index in holders.chunk_by(|one, next| one.index() == next.index()) {

@@ -59,6 +59,18 @@ fn a_second_replica_of_an_index_comes_after_all_other_indices() {
 }
 
 #[test]
+fn a_stale_datanode_is_left_out_only_if_another_one_answers_for_its_index() {
+    let (mut cluster, id) = with_group(6);
+    cluster.set_service(&[0], Service::Decommission);
+    cluster.run(20);
+    assert_eq!(cluster.places(id)[0], [0, 5]);
+    cluster.datanodes[..2].iter_mut().for_each(|own| own.kill());
+    cluster.run(31);
+    let all = cluster.known().locations(&cluster.stored(id).unwrap().block, cluster.now);
+    assert_eq!(Vec::from_iter(all.iter().map(number)), [5, 2, 3, 4, 1]);
+}
+
+#[test]
 fn a_second_index_on_a_datanode_comes_after_all_other_datanodes() {
     let mut cluster = Cluster::new(5);
     let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
