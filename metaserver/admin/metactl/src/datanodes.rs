@@ -183,7 +183,10 @@ fn list(status: &DatanodesStatus) -> String {
         shortages.push(metafs_types::PolicyInUse::DELETED_FILES_COUNT.to_owned());
     }
     let held = status.datanodes.iter().filter_map(DatanodeStatus::why_it_cannot_leave);
-    for reason in held.chain(shortages) {
+    let unregistered = (status.settings.in_maintenance())
+        .filter(|host| !status.datanodes.iter().any(|own| has_name(own, host)))
+        .map(|host| format!("{host} is in maintenance, and has not registered with this leader."));
+    for reason in held.chain(unregistered).chain(shortages) {
         datanodes += &format!("\n{}\n", reason.escape_default());
     }
     let blocks = match status.blocks {
@@ -241,6 +244,11 @@ mod tests {
             "No DataNode has registered as b. The change applies when one does.\n"
         );
         assert_eq!(status.settings.hosts.len(), 4);
+        let listed = list(&status);
+        assert_eq!(
+            Vec::from_iter(listed.lines().filter(|line| line.contains("in maintenance"))),
+            ["b is in maintenance, and has not registered with this leader."]
+        );
         change(&mut status, hosts(), |entry| entry.service = Service::InService);
         assert!(status.settings.hosts.is_empty());
     }

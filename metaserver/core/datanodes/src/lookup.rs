@@ -96,6 +96,13 @@ impl State {
         now < self.started + Duration::from_secs(self.settings.dead_after_seconds.into())
     }
 
+    /// Whether a DataNode may still come whose replicas this server does not know. One in
+    /// maintenance is expected without a time limit.
+    pub fn may_lack_datanodes(&self, now: Instant) -> bool {
+        let is_unknown = |name: &String| self.datanodes.named(name).all(|own| !own.is_known);
+        self.expects_datanodes(now) || self.settings.in_maintenance().any(is_unknown)
+    }
+
     /// Returns all replicas of a block, also those on dead DataNodes.
     pub fn holders(&self, id: u64, now: Instant) -> Vec<Holder> {
         self.replicas_of(id).filter_map(|(at, own)| self.holder(at, own, now)).collect()

@@ -101,7 +101,7 @@ impl Judge {
         };
         // The known replicas of an unfinished block may be those of an earlier pipeline.
         let may_have_others = !is_evicted && (!has_all || row.is_being_written());
-        let may_register = state.expects_datanodes(now)
+        let may_register = state.may_lack_datanodes(now)
             && block.generation_stamp > self.premises.inherited_stamp
             && board.losses.last_earlier_block.is_none_or(|last| block_number(block.id) <= last);
         let is_silent = state.live_datanodes(now).any(|own| own.is_stale(now));

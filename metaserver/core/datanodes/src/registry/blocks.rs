@@ -165,7 +165,7 @@ impl Datanodes {
         }
         let (state, block) = (self.state.read(), &version.block);
         let holders = state.holders(block.id, now);
-        (holders.len() < replication.into() && state.expects_datanodes(now))
+        (holders.len() < replication.into() && state.may_lack_datanodes(now))
             || holders.iter().any(|holder| rules::is_in_maintenance(block, holder))
     }
 

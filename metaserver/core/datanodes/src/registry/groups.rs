@@ -16,11 +16,15 @@ use crate::{Location, Version};
 ///
 /// - A second index on a DataNode. The Mover drops that location, which shifts all later indices.
 /// - A second replica of an index. To rebuild a checksum, a DataNode reads the first k locations.
+///
+/// That DataNode rebuilds an index if its last location is down, and fails if it then reads the
+/// same index. So the indices with one replica precede those with several.
 fn sort_for_clients(holders: &mut Vec<&Holder>) {
     let mut sorted = holders.clone();
     sorted.sort_by_cached_key(|own| {
         let on_datanode = holders.iter().filter(|other| other.datanode == own.datanode).count();
-        (own.standing.is_stale, !own.standing.is_in_service(), own.index(), on_datanode)
+        let is_doubled = holders.iter().filter(|other| other.index() == own.index()).count() > 1;
+        (own.standing.is_stale, is_doubled, !own.standing.is_in_service(), own.index(), on_datanode)
     });
     let mut positions = Vec::from_iter(0..sorted.len());
     positions.sort_by_cached_key(|&at| {
@@ -77,8 +81,8 @@ impl Datanodes {
     /// Clients use only the first location of an index. They get corrupt blocks only if the others
     /// are too few.
     ///
-    /// For a checksum, a DataNode uses the last location of an index, and fails if only an earlier
-    /// one answers. So a stale replica has a worse rank.
+    /// For a checksum, a DataNode uses the last location of an index. So a stale replica has a
+    /// worse rank.
     pub(super) fn group_locations(&self, group: &Group, now: Instant) -> Vec<Location> {
         let state = self.state.read();
         let holders = state.row_holders(group.id.get(), now);
@@ -113,6 +117,6 @@ impl Datanodes {
                 && !own.standing.is_live
                 && group.condition(own) != Condition::Outdated
         };
-        (lacks_index && state.expects_datanodes(now)) || holders.iter().any(is_away)
+        (lacks_index && state.may_lack_datanodes(now)) || holders.iter().any(is_away)
     }
 }

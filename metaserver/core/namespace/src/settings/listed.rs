@@ -52,6 +52,13 @@ impl Listed {
 }
 
 impl DatanodeSettings {
+    /// The names of the hosts in maintenance, including those of the host files.
+    pub fn in_maintenance(&self) -> impl Iterator<Item = &String> {
+        let own = self.hosts.iter().filter(|(_, host)| host.service == Service::Maintenance);
+        let listed = self.listed.hosts.iter().flat_map(|list| list.maintenance.keys());
+        own.map(|(name, _)| name).chain(listed)
+    }
+
     /// Replaces [`Self::listed`]. Where [`Self::hosts`] only repeats the former lists, as after a
     /// move from HDFS, it is cleared, so that it does not hide the change.
     pub fn relist(&mut self, listed: Listed) {

@@ -4,6 +4,7 @@ use metafs_datanodes::AdminState::{
     Decommissioned, Decommissioning, EnteringMaintenance, InMaintenance,
 };
 use metafs_datanodes::ReplicaState;
+use metafs_datanodes::losses::{Obstacle, Premises};
 use metafs_namespace::settings::Service;
 
 use super::model::{FULL, internal, with_group};
@@ -171,5 +172,28 @@ fn a_returning_datanode_is_no_spare_of_a_writer_before_its_report() {
         cluster.datanodes[1].is_down = false;
         cluster.run(5);
         assert_eq!(admin_state(&cluster, 2), expected);
+    }
+}
+
+#[test]
+fn servers_that_have_restarted_still_expect_a_datanode_in_maintenance() {
+    let (mut cluster, group) = with_group(5);
+    let ids = [group, cluster.write(2, &[0, 1], false)];
+    cluster.set_service(&[0], Service::Maintenance);
+    cluster.run(10);
+    cluster.datanodes[..3].iter_mut().for_each(|own| own.kill());
+    cluster.reset(cluster.rows.clone());
+    for (service, is_expected) in [(Service::Maintenance, true), (Service::InService, false)] {
+        cluster.set_service(&[0], service);
+        cluster.run(2 * DEAD_AFTER);
+        for stored in ids.map(|id| cluster.stored(id).unwrap()) {
+            let (known, now) = (cluster.known(), cluster.now);
+            assert_eq!(known.may_return(&stored.block, 2, now), is_expected);
+            let lost = known.lost_file(&cluster.view(), stored.file, Premises::default(), now);
+            assert_eq!(
+                lost.unwrap().unwrap().obstacle(),
+                is_expected.then_some(Obstacle::Datanode)
+            );
+        }
     }
 }

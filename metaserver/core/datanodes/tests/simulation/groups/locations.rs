@@ -44,7 +44,7 @@ fn clients_get_the_best_replica_of_an_index_first_and_corrupt_ones_only_in_need(
     cluster.known().configure(cluster.view().datanode_settings().unwrap());
     cluster.damage_internal(id + 1, 1);
     cluster.damage_internal(id + 2, 2);
-    assert_eq!(locate(&mut cluster, id), (vec![(0, 5), (3, 3), (4, 4), (0, 0)], false, false));
+    assert_eq!(locate(&mut cluster, id), (vec![(3, 3), (4, 4), (0, 5), (0, 0)], false, false));
     cluster.damage_internal(id + 3, 3);
     let (all, is_corrupt, _) = locate(&mut cluster, id);
     assert_eq!((all.len(), is_corrupt), (6, true));
@@ -52,10 +52,11 @@ fn clients_get_the_best_replica_of_an_index_first_and_corrupt_ones_only_in_need(
 
 #[test]
 fn a_second_replica_of_an_index_comes_after_all_other_indices() {
-    let (mut cluster, id) = with_group(6);
+    let (mut cluster, id) = with_group(7);
     cluster.double(id, 0, 5);
+    cluster.double(id, 1, 6);
     let (all, ..) = locate(&mut cluster, id);
-    assert_eq!(Vec::from_iter(all.iter().map(|own| own.0)), [0, 1, 2, 3, 4, 0]);
+    assert_eq!(Vec::from_iter(all.iter().map(|own| own.0)), [2, 3, 4, 0, 1, 0, 1]);
 }
 
 #[test]
