@@ -12,11 +12,12 @@ use metafs_rpc::proto::hdfs::datanode::{
     BlockReceivedAndDeletedRequestProto, BlockReportContextProto, BlockReportRequestProto,
     DatanodeRegistrationProto, ErrorReportRequestProto, HeartbeatRequestProto,
     HeartbeatResponseProto, ReceivedDeletedBlockInfoProto, RegisterDatanodeRequestProto,
-    StorageBlockReportProto, StorageReceivedDeletedBlocksProto,
+    ReportBadBlocksRequestProto, StorageBlockReportProto, StorageReceivedDeletedBlocksProto,
 };
 use metafs_rpc::proto::hdfs::nnha_status_heartbeat_proto::State;
 use metafs_rpc::proto::hdfs::{
-    BlockProto, DatanodeIdProto, DatanodeStorageProto, StorageReportProto, VersionResponseProto,
+    BlockProto, DatanodeIdProto, DatanodeInfoProto, DatanodeStorageProto, ExtendedBlockProto,
+    LocatedBlockProto, StorageReportProto, VersionResponseProto,
 };
 use prost::Message;
 use tokio::sync::mpsc::UnboundedReceiver;
@@ -173,6 +174,19 @@ impl Reporter {
             msg: "all disks have failed".into(),
         };
         self.call("errorReport", &request).await
+    }
+
+    /// Reports its own replica as damaged.
+    pub async fn report_bad_block(&mut self, block: Block) -> anyhow::Result<()> {
+        let b = ExtendedBlockProto {
+            pool_id: self.pool.clone(),
+            block_id: block.id,
+            generation_stamp: block.generation_stamp,
+            num_bytes: Some(block.length),
+        };
+        let locs = vec![DatanodeInfoProto { id: self.id(), ..Default::default() }];
+        let blocks = vec![LocatedBlockProto { b, locs, ..Default::default() }];
+        self.call("reportBadBlocks", &ReportBadBlocksRequestProto { blocks }).await
     }
 
     /// Sends the part of a full report for one disk. That of the last disk ends the report.

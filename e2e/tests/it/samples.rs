@@ -245,9 +245,10 @@ async fn check_stage(stage: Stage) {
 }
 
 #[tokio::test]
-async fn a_volume_of_format_6_knows_its_unconfirmed_deletions() {
+async fn a_volume_of_format_6_knows_its_unconfirmed_deletions_and_damaged_replicas() {
     with_stopped_cluster(one_server(Format::V6), TIMEOUT * 4, async |cluster| {
-        stages::recall_deletions(cluster, &sample(6)).await
+        stages::recall_deletions(cluster, &sample(6)).await?;
+        stages::recall_damaged_replica(cluster, &sample(6)).await
     })
     .await;
 }

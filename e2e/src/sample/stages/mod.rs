@@ -25,7 +25,7 @@ pub use self::copies::continue_backup;
 pub use self::damage::recall_damage;
 pub use self::media::{Medium, open};
 pub(super) use self::moves::{hdfs_sample, take_over};
-pub use self::surplus::recall_deletions;
+pub use self::surplus::{recall_damaged_replica, recall_deletions};
 use super::Sample;
 use super::answers::{Answers, ensure_kept, ensure_same};
 use crate::binaries::Programs;

@@ -2,7 +2,7 @@
 
 use anyhow::ensure;
 use metafs_admin_api::{SealRequest, TakeOverRequest};
-use metafs_namespace::blocks::FileBlock;
+use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::features::HDFS_DATANODES;
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::move_in::hdfs_datanodes::HdfsDataNode;
@@ -55,9 +55,12 @@ pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Res
 
 /// Encodes a replica of each block of the export.
 pub(super) fn all_blocks(files: &Sample) -> anyhow::Result<StorageBlockReportProto> {
+    Ok(encode_report(blocks(files)?.into_iter()))
+}
+
+pub(super) fn blocks(files: &Sample) -> anyhow::Result<Vec<Block>> {
     let rows = files.exported_rows()?.into_iter().filter(|(key, _)| key[0] == table::BLOCK);
-    let blocks = rows.map(|(key, value)| Ok(keys::decode::<FileBlock>(&key, &value)?.block));
-    Ok(encode_report(blocks.collect::<anyhow::Result<Vec<_>>>()?.into_iter()))
+    rows.map(|(key, value)| Ok(keys::decode::<FileBlock>(&key, &value)?.block)).collect()
 }
 
 /// Registers a simulated DataNode that has all blocks of the export.

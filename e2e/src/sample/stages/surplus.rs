@@ -1,8 +1,11 @@
-//! A volume with deletions that no DataNode has confirmed. Exports and backups do not contain them.
+//! A volume with deletions that no DataNode has confirmed, and with a damaged replica. Exports and
+//! backups contain neither.
 
 use std::path::PathBuf;
 
+use anyhow::Context as _;
 use futures::future::try_join_all;
+use metafs_namespace::blocks::Block;
 use metafs_rpc::proto::hdfs::datanode::HeartbeatResponseProto;
 use metafs_rpc::proto::hdfs::datanode::block_command_proto::Action;
 use metafs_rpc::proto::hdfs::datanode::datanode_command_proto::Type;
@@ -30,9 +33,40 @@ fn deletes(answer: &HeartbeatResponseProto) -> bool {
     answer.cmds.iter().flat_map(|own| &own.blk_cmd).any(|own| own.action() == Action::Invalidate)
 }
 
+/// Reports one block of [`Stage::TakenOver`].
+async fn report_one(datanode: &mut Reporter, sample: &Sample) -> anyhow::Result<Block> {
+    let blocks = moves::blocks(&sample.stage(Stage::TakenOver))?;
+    let block = *blocks.first().context("the sample has no block")?;
+    datanode.full_report(0, encode_report(std::iter::once(block))).await?;
+    Ok(block)
+}
+
+async fn await_corrupt(cluster: &Cluster, count: u64) -> anyhow::Result<()> {
+    eventually("the count of corrupt blocks", TIMEOUT, async || {
+        let blocks = cluster.server(0).admin().datanodes().await?.blocks;
+        Ok(blocks.filter(|own| own.corrupt == count).map(drop))
+    })
+    .await
+}
+
+/// Adds a DataNode with a damaged replica, and waits for the log entry that records it.
+async fn damage_replica(cluster: &Cluster, sample: &Sample) -> anyhow::Result<()> {
+    let server = cluster.server(0);
+    let mut datanode = Reporter::register(DATANODES, server.rpc_address()).await?;
+    let block = report_one(&mut datanode, sample).await?;
+    await_corrupt(cluster, 0).await?;
+    let before = server.status().await?.applied_index;
+    datanode.report_bad_block(block).await?;
+    eventually("the record of the damage", TIMEOUT, async || {
+        Ok((server.status().await?.applied_index > before).then_some(()))
+    })
+    .await
+}
+
 /// Gives each DataNode all blocks of [`Stage::TakenOver`], until one is told to delete some.
 pub(super) async fn write(cluster: &mut Cluster, sample: &Sample) -> anyhow::Result<()> {
     media::open(cluster, sample, Stage::TakenOver, Medium::Flushed).await?;
+    damage_replica(cluster, sample).await?;
     let report = moves::all_blocks(&sample.stage(Stage::TakenOver))?;
     let mut datanodes = register(cluster).await?;
     eventually("the deletion of a surplus", TIMEOUT, async || {
@@ -67,4 +101,11 @@ pub async fn recall_deletions(cluster: &mut Cluster, sample: &Sample) -> anyhow:
         Ok(commands.any(|own| own.cmd_type() == Type::RegisterCommand).then_some(()))
     })
     .await
+}
+
+/// Call it after [`recall_deletions`]. Waits until a report of the damaged replica counts as such.
+pub async fn recall_damaged_replica(cluster: &Cluster, sample: &Sample) -> anyhow::Result<()> {
+    let mut datanode = Reporter::register(DATANODES, cluster.server(0).rpc_address()).await?;
+    report_one(&mut datanode, sample).await?;
+    await_corrupt(cluster, 1).await
 }

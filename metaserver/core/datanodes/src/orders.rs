@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use metafs_namespace::block_ids::Jump;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::damaged::DamagedReplica;
 use metafs_namespace::blocks::given_up::GivenUp;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::{Redundancy, RestoredBlocks};
@@ -48,6 +49,8 @@ pub(crate) struct Leadership {
     pub inherited: BTreeSet<GivenUp>,
     /// The orders with [`Deletion::awaits_row`] that the manager has given in this step.
     pub newly_given_up: Vec<GivenUp>,
+    /// See [`crate::Datanodes::next_to_reread`].
+    pub to_reread: Vec<DamagedReplica>,
     pub board: JobBoard,
     pub status: Option<BlocksStatus>,
     /// See [`crate::BlockLoad`], also for the next field.

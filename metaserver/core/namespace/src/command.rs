@@ -17,6 +17,7 @@ use crate::backup::admission::Admission;
 use crate::backup::{BackupTotals, UploadProgress};
 use crate::block_backup::BlockBackupOp;
 use crate::blocks::block_ids::Counters;
+use crate::blocks::damaged::DamagedReplica;
 use crate::blocks::given_up::GivenUp;
 use crate::blocks::{Block, BlockPool, RECOVERY_HOLDER, Target};
 use crate::caller::{CallId, Caller};
@@ -194,6 +195,8 @@ pub enum BlockOp {
     SetListed(Box<Listed>),
     /// Adds (true) or removes the rows of these replicas.
     SetGivenUp(Vec<(GivenUp, bool)>),
+    /// Replaces the list of damaged replicas.
+    SetDamaged(Vec<DamagedReplica>),
 }
 
 impl Op {

@@ -186,5 +186,9 @@ pub const WRITER_HOST: Feature = Feature { format: Format::V6, name: "The host o
 /// The rows of [`crate::blocks::given_up`].
 pub const GIVEN_UP: Feature = Feature { format: Format::V6, name: "Recording surplus replicas" };
 
+/// The row of [`crate::blocks::damaged`].
+pub const DAMAGED_REPLICAS: Feature =
+    Feature { format: Format::V6, name: "Recording damaged replicas" };
+
 /// Striped files, their groups, and the policies that choose them.
 pub const ERASURE_CODING: Feature = Feature { format: Format::V6, name: "Erasure coding" };

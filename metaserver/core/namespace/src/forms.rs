@@ -12,6 +12,7 @@ use crate::backup::moves::BackupMove;
 use crate::backup::{RestoreState, UploadProgress};
 use crate::block_backup::{BlockBackupOp, Era, FormerHome, Home, Line, Mark};
 use crate::blocks::block_ids::Jump;
+use crate::blocks::damaged::DamagedReplica;
 use crate::blocks::{BlockOwner, BlockPool, FileBlock};
 use crate::command::{BlockOp, Command, Mutation, Op, RestoreAction};
 use crate::differences::Differences;
@@ -19,8 +20,8 @@ use crate::erasure_coding::{EcPolicy, PolicyTable, StoredScheme};
 use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
-    COMPLETE_TIME, DIFFERENCES, ERASURE_CODING, FULL_CHARGES, GIVE_UP_BLOCK, GIVEN_UP,
-    HDFS_DATANODES, HOST_FILES, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT,
+    COMPLETE_TIME, DAMAGED_REPLICAS, DIFFERENCES, ERASURE_CODING, FULL_CHARGES, GIVE_UP_BLOCK,
+    GIVEN_UP, HDFS_DATANODES, HOST_FILES, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT,
     OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, POLICIES, RESERVED_SPACE, ROLLING_UPGRADE,
     RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY, STORAGE_TYPES, TIERS, TOKENS,
     TYPE_QUOTA, UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST, ZONES,
@@ -126,6 +127,7 @@ form!(HdfsKey);
 form!(Home { 1 => place });
 form!(InForce);
 form!(Jump);
+form!(DamagedReplica);
 form!(KeptTotals);
 form!(Keys { 1 => hdfs since MOVE_IN });
 form!(KnownDamage);
@@ -214,6 +216,7 @@ macro_rules! with_content {
                 | BlockOp::FenceCopies(_)
                 | BlockOp::SetListed(_)
                 | BlockOp::SetGivenUp(_)
+                | BlockOp::SetDamaged(_)
                 | BlockOp::Backup(_)
                 | BlockOp::Jump
                 | BlockOp::SkipPast(_),
@@ -248,6 +251,7 @@ impl Form for Op {
             Op::Blocks(BlockOp::Jump | BlockOp::SkipPast(_)) => Some(BLOCK_FLOOR),
             Op::Blocks(BlockOp::SetListed(_)) => Some(HOST_FILES),
             Op::Blocks(BlockOp::SetGivenUp(_)) => Some(GIVEN_UP),
+            Op::Blocks(BlockOp::SetDamaged(_)) => Some(DAMAGED_REPLICAS),
             Op::Blocks(BlockOp::GiveUp(_)) => Some(GIVE_UP_BLOCK),
             Op::Blocks(BlockOp::AcceptLosses(_) | BlockOp::ForgetLosses(_)) => Some(LOSSES),
             Op::Blocks(BlockOp::FenceCopies(_)) => Some(PIECES),

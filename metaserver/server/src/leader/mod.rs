@@ -8,6 +8,7 @@ mod backup_move;
 mod block_backup;
 mod block_manager;
 mod complete;
+mod damaged_replicas;
 mod healing;
 mod hosts;
 mod housekeeping;
@@ -78,6 +79,8 @@ pub(crate) fn start_with_backend(
 ) {
     let (member, own) = (Member { server: server.clone(), node: node.clone() }, backend.clone());
     spawn(tasks, &member, move || inline_files::InlineFiles::new(own.clone()));
+    let own = backend.clone();
+    spawn(tasks, &member, move || damaged_replicas::Rereading(own.clone()));
     if backend.security().has_block_tokens() {
         spawn(tasks, &member, move || token_housekeeping::Tokens(backend.clone()));
     }

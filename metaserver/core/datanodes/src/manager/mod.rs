@@ -11,6 +11,7 @@ mod backup;
 mod census;
 mod check;
 mod copies;
+mod damaged;
 mod deletions;
 mod first_reports;
 mod forecast;
@@ -45,6 +46,7 @@ use crate::rules::groups::Spread;
 use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, block_scan, rules};
 use census::{Census, Sieve};
 use copies::Copies;
+use damaged::Marks;
 use first_reports::FirstReports;
 use forecast::Forecast;
 use given_up::Ledger;
@@ -129,6 +131,7 @@ pub struct Manager {
     copies: Copies,
     first_reports: FirstReports,
     ledger: Ledger,
+    marks: Marks,
     recoveries: Recoveries,
     removals: Removals,
     reserves: Reserves,
@@ -189,6 +192,7 @@ impl Manager {
             copies: Copies::new(term),
             first_reports: FirstReports::default(),
             ledger: Ledger::default(),
+            marks: Marks::default(),
             recoveries: Recoveries::default(),
             removals: Removals::default(),
             reserves: Reserves::default(),
@@ -225,6 +229,7 @@ impl Manager {
             return Ok(Outcome::default());
         };
         self.ledger.inherit(&self.datanodes, view, now)?;
+        self.marks.inherit(&self.datanodes, view, now)?;
         let jumps = view.jumps()?;
         // Most of these were only newer than the view of the last step.
         let overtaken = |id: &u64, stamp: &mut u64| !rules::is_future(&pool, &jumps, *id, *stamp);
@@ -275,12 +280,14 @@ impl Manager {
         if !round.awaits_reports {
             ids.extend(self.write_offs.advance(view, &self.findings.missing, now)?);
         }
+        let missing_before = self.findings.missing.len();
         self.check_all(view, &ids, &round, false)?;
         self.copies.hurry(&lost);
         // Only after the check of all lost blocks is it known which are the most urgent.
         let knows_loss =
             !lost.is_empty() && self.lost.blocks.is_empty() && !self.topology.is_searching();
-        if knows_loss || now >= self.last_tick + TICK {
+        let is_tick = knows_loss || now >= self.last_tick + TICK;
+        if is_tick {
             self.last_tick = now;
             self.tick(view, &round)?;
         }
@@ -302,6 +309,9 @@ impl Manager {
         proposals.extend(self.take_returned());
         if round.may_command {
             proposals.extend(self.ledger.advance(&self.datanodes, view)?);
+        }
+        if round.may_command && (is_tick || self.findings.missing.len() > missing_before) {
+            proposals.extend(self.marks.record(&self.datanodes, view, &self.findings, now)?);
         }
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
     }

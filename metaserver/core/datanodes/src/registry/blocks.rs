@@ -281,23 +281,6 @@ impl Datanodes {
         Some(Orphans { count, blocks: ids.into_iter().map(orphan).collect() })
     }
 
-    /// Records that a client or a DataNode has found a replica damaged. Returns false if this
-    /// server knows no such replica.
-    pub fn mark_damaged(&self, uuid: &str, block: &Block, now: Instant) -> bool {
-        let mut state = self.state.write();
-        let found = state.holders(block.id, now).into_iter().find(|holder| {
-            state.uuid(holder) == uuid
-                && holder.replica.generation_stamp == block.generation_stamp
-                && holder.replica.state == ReplicaState::Finalized
-        });
-        let Some(Holder { storage, replica, .. }) = found else { return false };
-        state.replicas.insert(&Replica { state: ReplicaState::Damaged, ..replica }, storage);
-        if let Some(leadership) = &mut state.leadership {
-            leadership.changed.insert(block.id);
-        }
-        true
-    }
-
     /// Records that the Balancer has moved a replica away from a DataNode.
     pub fn mark_moved(&self, uuid: &str, id: u64, now: Instant) {
         let mut state = self.state.write();

@@ -1,6 +1,7 @@
 //! The thread-safe entry point.
 
 mod blocks;
+mod damaged;
 pub(crate) mod finder;
 mod give_up;
 mod groups;

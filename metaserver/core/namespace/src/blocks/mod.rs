@@ -9,6 +9,7 @@
 //! block is being truncated, it has its new length, and the file still counts the former one.
 
 pub mod block_ids;
+pub mod damaged;
 pub mod given_up;
 pub(crate) mod groups;
 pub(crate) mod ops;

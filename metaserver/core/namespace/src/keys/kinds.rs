@@ -136,6 +136,8 @@ kinds! {
         DATANODES_KEY = b"\x00datanodes", Cluster;
         /// Prefix of the keys of [`crate::blocks::given_up::GivenUp`].
         GIVEN_UP_PREFIX = b"\x00givenup", Cluster;
+        /// Key of the list of [`crate::blocks::damaged::DamagedReplica`].
+        DAMAGED_REPLICAS_KEY = b"\x00badreplicas", Cluster;
         /// Key of a row that exists while an administrator has turned safe mode on.
         SAFE_MODE_KEY = b"\x00safemode", Cluster;
         /// Prefix of the keys of the marks of directories; see [`crate::differences`].

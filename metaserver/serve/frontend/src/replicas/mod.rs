@@ -17,3 +17,4 @@ mod source;
 
 pub use access::BlockAccess;
 pub use connector::{Connector, step, step_at};
+pub use source::verify;

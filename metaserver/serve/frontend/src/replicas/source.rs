@@ -120,6 +120,18 @@ impl Part {
     }
 }
 
+/// Reads a whole replica, and compares it with its checksums.
+///
+/// # Errors
+/// Why it cannot be read.
+pub async fn verify(connector: &Connector, block: Block, from: &Location) -> Result<(), String> {
+    let mut part = Part { block, range: 0..block.length, open: None };
+    while !part.range.is_empty() {
+        step(from, part.read(connector, from)).await?;
+    }
+    Ok(())
+}
+
 /// A range of one block.
 pub(super) struct Source {
     replicas: Replicas,

@@ -106,7 +106,7 @@ impl Cluster {
         self.datanodes[datanode].receive(part, content);
     }
 
-    pub(super) fn damage_internal(&mut self, id: u64, datanode: usize) {
+    pub fn damage_internal(&mut self, id: u64, datanode: usize) {
         self.datanodes[datanode].disk.get_mut(&id).unwrap().state = ReplicaState::Damaged;
     }
 

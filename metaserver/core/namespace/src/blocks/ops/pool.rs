@@ -60,6 +60,11 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 self.set_given_up(changes)?;
                 Ok(Reply::Done)
             }
+            BlockOp::SetDamaged(replicas) => {
+                let row = (!replicas.is_empty()).then(|| keys::encode(replicas)).transpose()?;
+                self.overlay.set_raw(keys::DAMAGED_REPLICAS_KEY, row)?;
+                Ok(Reply::Done)
+            }
             BlockOp::SetSafeMode(is_on) => {
                 self.overlay.set_raw(keys::SAFE_MODE_KEY, is_on.then_some(keys::PRESENT))?;
                 Ok(Reply::Done)

@@ -5,6 +5,7 @@ import static dev.metafs.support.Conditions.eventually;
 import static org.junit.Assert.assertArrayEquals;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertThrows;
+import static org.junit.Assert.assertTrue;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -13,6 +14,7 @@ import java.nio.file.Files;
 import java.util.List;
 import org.apache.hadoop.fs.Options.Rename;
 import org.apache.hadoop.fs.Path;
+import org.apache.hadoop.hdfs.protocol.LocatedBlock;
 import org.junit.Test;
 
 /** The leader places, copies and deletes replicas. */
@@ -109,6 +111,24 @@ public class ReplicasTest extends ClusterTest {
     servers.awaitBlocks("corrupt", 1);
     servers.awaitBlocks("paused", false);
     assertKept(replicas);
+  }
+
+  @Test
+  public void onlyATrueReportOfCorruptionOutlastsAFailover() throws Exception {
+    addNodes(1);
+    client.write("/damaged", 1, BLOCK);
+    corrupt(cluster.replicas().get(0));
+    client.write("/intact", 1, BLOCK);
+    servers.awaitBlocks("paused", false);
+    long before = servers.leaderStatus().get("appliedIndex").asLong();
+    LocatedBlock[] both = {client.blocks("/damaged").get(0), client.blocks("/intact").get(0)};
+    client.fs.getClient().reportBadBlocks(both);
+    servers.awaitBlocks("missing", 2);
+    eventually(() -> assertTrue(servers.leaderStatus().get("appliedIndex").asLong() > before));
+    servers.failOver();
+    eventually(() -> client.fsck("/intact").mentions("is HEALTHY"));
+    servers.awaitBlocks("missing", 1);
+    assertEquals(1, client.fsck("/damaged").status());
   }
 
   @Test

@@ -1,0 +1,66 @@
+//! A new leader knows the replicas that clients have reported as damaged.
+
+use metafs_namespace::Format;
+use metafs_namespace::blocks::Block;
+
+use crate::cluster::Cluster;
+use crate::groups::model::with_group;
+
+/// Reports the only replica of a DataNode to the leader, once.
+fn report(cluster: &Cluster, at: usize) {
+    let datanode = &cluster.datanodes[at];
+    let own = datanode.disk.values().next().unwrap();
+    let block = Block { id: own.block, generation_stamp: own.generation_stamp, length: own.length };
+    assert!(cluster.known().mark_damaged(&datanode.uuid, &block, cluster.now));
+}
+
+fn with_ruined_group() -> (Cluster, u64) {
+    let (mut cluster, id) = with_group(5);
+    (0..3).for_each(|at| report(&cluster, at));
+    cluster.run(3);
+    assert_eq!(cluster.status().missing, 1);
+    (cluster, id)
+}
+
+#[test]
+fn a_replicated_block_stays_missing_after_a_failover_from_format_6_on() {
+    for (format, missing) in [(Format::V5, 0), (Format::V6, 1)] {
+        let mut cluster = Cluster::with_format(2, format);
+        cluster.write(1, &[0], false);
+        cluster.run(15);
+        report(&cluster, 0);
+        cluster.run(3);
+        cluster.elect(cluster.leader + 1);
+        cluster.step(cluster.leader);
+        assert_eq!(cluster.status().missing, missing);
+    }
+}
+
+#[test]
+fn a_group_stays_missing_through_restarts_that_a_datanode_misses() {
+    let (mut cluster, _) = with_ruined_group();
+    cluster.datanodes[0].kill();
+    for _ in 0..2 {
+        cluster.reset(cluster.rows.clone());
+        cluster.run(15);
+    }
+    cluster.datanodes[0].is_down = false;
+    cluster.run(15);
+    assert_eq!((cluster.status().missing, cluster.commands), (1, 0));
+}
+
+#[test]
+fn a_new_leader_reads_each_once_and_a_wrong_report_ends() {
+    let (mut cluster, id) = with_ruined_group();
+    assert!(cluster.known().next_to_reread(cluster.now).is_none());
+    cluster.elect(cluster.leader + 1);
+    cluster.run(1);
+    let all = Vec::from_iter(std::iter::from_fn(|| cluster.known().next_to_reread(cluster.now)));
+    assert_eq!(Vec::from_iter(all.iter().map(|(block, _)| block.id - id)), [0, 1, 2]);
+    (1..3).for_each(|at| cluster.damage_internal(id + at as u64, at));
+    let (block, from) = &all[0];
+    cluster.known().mark_intact(&from.datanode.registration.uuid, block, cluster.now);
+    cluster.run(60);
+    assert_eq!((cluster.status().missing, cluster.status().under_replicated), (0, 0));
+    assert_eq!(cluster.view().damaged_replicas().unwrap(), []);
+}
