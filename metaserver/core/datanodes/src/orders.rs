@@ -49,6 +49,8 @@ pub(crate) struct Leadership {
     pub inherited: BTreeSet<GivenUp>,
     /// The orders with [`Deletion::awaits_row`] that the manager has given in this step.
     pub newly_given_up: Vec<GivenUp>,
+    /// The blocks with a replica that this leader has marked as damaged or intact.
+    pub marked: BlockSet,
     /// See [`crate::Datanodes::next_to_reread`].
     pub to_reread: Vec<DamagedReplica>,
     pub board: JobBoard,

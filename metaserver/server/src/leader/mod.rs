@@ -80,7 +80,7 @@ pub(crate) fn start_with_backend(
     let (member, own) = (Member { server: server.clone(), node: node.clone() }, backend.clone());
     spawn(tasks, &member, move || inline_files::InlineFiles::new(own.clone()));
     let own = backend.clone();
-    spawn(tasks, &member, move || damaged_replicas::Rereading(own.clone()));
+    spawn(tasks, &member, move || damaged_replicas::Rereading::new(own.clone()));
     if backend.security().has_block_tokens() {
         spawn(tasks, &member, move || token_housekeeping::Tokens(backend.clone()));
     }

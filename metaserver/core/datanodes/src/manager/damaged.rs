@@ -31,42 +31,36 @@ impl Marks {
         view: &View<'_, R>,
         now: Instant,
     ) -> Result<(), RowsError> {
-        if !self.has_inherited {
-            (self.awaited, self.has_inherited) = (view.damaged_replicas()?, true);
+        if !std::mem::replace(&mut self.has_inherited, true) {
+            for own in view.damaged_replicas()? {
+                self.awaited.extend(view.block_by_id(own.block.id)?.map(|_| own));
+            }
         }
         if self.awaited.is_empty() {
             return Ok(());
         }
         let mut state = datanodes.state.write();
-        let may_register = state.may_lack_datanodes(now);
         for own in std::mem::take(&mut self.awaited) {
             if state.mark(&own.datanode, &own.block, ReplicaState::Damaged, now).is_some() {
-                if let Some(leadership) = &mut state.leadership {
-                    leadership.to_reread.push(own);
-                }
-            } else if state.datanodes.get(&own.datanode).map_or(may_register, |it| !it.is_known) {
+                state.reread(own);
+            } else if state.datanodes.get(&own.datanode).is_none_or(|it| !it.is_known) {
                 self.awaited.push(own);
             }
         }
         Ok(())
     }
 
-    /// Proposes the present marks if the row differs. Those of missing blocks have priority.
-    pub fn record<R: Rows + ?Sized>(
+    /// Lists the marks to record: first those of missing blocks, then those on live DataNodes.
+    fn present(
         &self,
         datanodes: &Datanodes,
-        view: &View<'_, R>,
+        stored: &[DamagedReplica],
         Findings { corrupt, missing, .. }: &Findings,
         now: Instant,
-    ) -> Result<Option<BlockOp>, RowsError> {
-        if !view.format().has(DAMAGED_REPLICAS) {
-            return Ok(None);
-        }
-        let (stored, mut seen) = (view.damaged_replicas()?, BTreeSet::new());
-        let ids = (corrupt.from(0).filter(|id| missing.contains(*id)).take(MAX_RECORDED))
-            .chain(stored.iter().map(|own| row_id(own.block.id)))
-            .chain(corrupt.from(0).take(MAX_RECORDED));
-        let ids = Vec::from_iter(ids.filter(|id| seen.insert(*id)));
+    ) -> Vec<DamagedReplica> {
+        let mut ids = BTreeSet::from_iter(stored.iter().map(|own| row_id(own.block.id)));
+        ids.extend(corrupt.from(0).filter(|id| missing.contains(*id)).take(MAX_RECORDED));
+        ids.extend(corrupt.from(0).take(MAX_RECORDED));
         let state = datanodes.state.read();
         let marked = (ids.into_iter().flat_map(|id| state.row_holders(id, now)))
             .filter(|own| own.replica.state == ReplicaState::Damaged)
@@ -74,8 +68,48 @@ impl Marks {
                 block: block(&own.replica),
                 datanode: state.uuid(&own).into(),
             });
-        let mut all = Vec::from_iter(marked.chain(self.awaited.iter().cloned()).take(MAX_RECORDED));
+        let mut all = Vec::from_iter(marked.chain(self.awaited.iter().cloned()));
+        all.sort_by_cached_key(|own| {
+            let is_live = state.datanodes.get(&own.datanode).is_some_and(|it| it.is_live(now));
+            (!missing.contains(row_id(own.block.id)), !is_live)
+        });
+        all.truncate(MAX_RECORDED);
         all.sort_by(|a, b| (a.block.id, &a.datanode).cmp(&(b.block.id, &b.datanode)));
-        Ok((all != stored).then_some(BlockOp::SetDamaged(all)))
+        all
+    }
+
+    /// Proposes the present marks if the row differs, and asks for a read of the doubtful ones.
+    pub fn record<R: Rows + ?Sized>(
+        &self,
+        datanodes: &Datanodes,
+        view: &View<'_, R>,
+        findings: &Findings,
+        now: Instant,
+    ) -> Result<Option<BlockOp>, RowsError> {
+        if !view.format().has(DAMAGED_REPLICAS) {
+            return Ok(None);
+        }
+        let stored = view.damaged_replicas()?;
+        let all = self.present(datanodes, &stored, findings, now);
+        if all == stored {
+            return Ok(None);
+        }
+        let added = Vec::from_iter(all.iter().filter(|own| !stored.contains(own)));
+        let removed = Vec::from_iter(stored.iter().filter(|own| !all.contains(own)));
+        let mut state = datanodes.state.write();
+        for own in added {
+            // Another leader may have found it intact since this server got the report.
+            if !state.leadership.iter().any(|it| it.marked.contains(own.block.id)) {
+                state.reread(own.clone());
+            }
+        }
+        for own in removed {
+            // The reports do not tell a new copy from one that has moved to another disk.
+            let found = state.finished_replica(&own.datanode, &own.block, now);
+            if found.is_some_and(|it| it.replica.state == ReplicaState::Finalized) {
+                state.reread(own.clone());
+            }
+        }
+        Ok(Some(BlockOp::SetDamaged(all)))
     }
 }

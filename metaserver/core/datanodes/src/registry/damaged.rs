@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::damaged::DamagedReplica;
 
 use super::Datanodes;
 use crate::ReplicaState::{Damaged, Finalized};
@@ -12,7 +13,7 @@ use crate::{Location, Replica, ReplicaState};
 
 impl State {
     /// Finds a DataNode's finished replica of a version of a block, even if it is damaged.
-    fn finished_replica(&self, uuid: &str, block: &Block, now: Instant) -> Option<Holder> {
+    pub fn finished_replica(&self, uuid: &str, block: &Block, now: Instant) -> Option<Holder> {
         self.holders(block.id, now).into_iter().find(|holder| {
             self.uuid(holder) == uuid
                 && holder.replica.generation_stamp == block.generation_stamp
@@ -33,9 +34,19 @@ impl State {
             self.replicas.insert(&Replica { state, ..replica }, storage);
             if let Some(leadership) = &mut self.leadership {
                 leadership.changed.insert(block.id);
+                leadership.marked.insert(block.id);
             }
         }
         Some(replica.state)
+    }
+
+    /// Queues a replica for [`Datanodes::next_to_reread`].
+    pub fn reread(&mut self, replica: DamagedReplica) {
+        if let Some(leadership) = &mut self.leadership
+            && !leadership.to_reread.contains(&replica)
+        {
+            leadership.to_reread.push(replica);
+        }
     }
 }
 
@@ -51,7 +62,12 @@ impl Datanodes {
         self.state.write().mark(uuid, block, Finalized, now);
     }
 
-    /// Takes a replica that a former leader has recorded as damaged, and whose DataNode answers.
+    /// Queues a replica again whose read has failed.
+    pub fn reread(&self, replica: DamagedReplica) {
+        self.state.write().reread(replica);
+    }
+
+    /// Takes a replica of which it is uncertain whether it is damaged, and whose DataNode answers.
     pub fn next_to_reread(&self, now: Instant) -> Option<(Block, Location)> {
         let mut state = self.state.write();
         loop {
@@ -59,9 +75,7 @@ impl Datanodes {
             let mut waiting = state.leadership.as_ref()?.to_reread.iter();
             let at = waiting.position(|own| answers(&own.datanode))?;
             let next = state.leadership.as_mut()?.to_reread.remove(at);
-            if let Some(holder) = state.finished_replica(&next.datanode, &next.block, now)
-                && holder.replica.state == Damaged
-            {
+            if let Some(holder) = state.finished_replica(&next.datanode, &next.block, now) {
                 return Some((block(&holder.replica), state.locate(&holder, now)?));
             }
         }

@@ -3,7 +3,7 @@
 use metafs_namespace::Format;
 use metafs_namespace::blocks::Block;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::groups::model::with_group;
 
 /// Reports the only replica of a DataNode to the leader, once.
@@ -42,7 +42,7 @@ fn a_group_stays_missing_through_restarts_that_a_datanode_misses() {
     cluster.datanodes[0].kill();
     for _ in 0..2 {
         cluster.reset(cluster.rows.clone());
-        cluster.run(15);
+        cluster.run(2 * DEAD_AFTER);
     }
     cluster.datanodes[0].is_down = false;
     cluster.run(15);
@@ -63,4 +63,36 @@ fn a_new_leader_reads_each_once_and_a_wrong_report_ends() {
     cluster.run(60);
     assert_eq!((cluster.status().missing, cluster.status().under_replicated), (0, 0));
     assert_eq!(cluster.view().damaged_replicas().unwrap(), []);
+}
+
+/// The only replica of a block is reported as damaged.
+fn with_ruined_block() -> (Cluster, u64) {
+    let mut cluster = Cluster::new(1);
+    let id = cluster.write(1, &[0], false);
+    cluster.run(15);
+    report(&cluster, 0);
+    cluster.run(3);
+    (cluster, id)
+}
+
+#[test]
+fn a_leader_that_returns_reads_a_replica_that_another_one_has_found_intact() {
+    let (mut cluster, _) = with_ruined_block();
+    for leader in [cluster.leader + 1, cluster.leader] {
+        cluster.elect(leader);
+        cluster.run(3);
+        let (block, _) = cluster.known().next_to_reread(cluster.now).unwrap();
+        cluster.known().mark_intact(&cluster.datanodes[0].uuid, &block, cluster.now);
+        cluster.run(3);
+        assert_eq!(cluster.view().damaged_replicas().unwrap(), []);
+    }
+}
+
+#[test]
+fn a_damaged_replica_is_read_when_its_datanode_reports_it_as_new() {
+    let (mut cluster, id) = with_ruined_block();
+    let replica = cluster.datanodes[0].disk[&id];
+    cluster.datanodes[0].store(replica);
+    cluster.run(3);
+    assert_eq!(cluster.known().next_to_reread(cluster.now).unwrap().0.id, id);
 }

@@ -55,7 +55,13 @@ impl DatanodeSettings {
     /// The names of the hosts in maintenance, including those of the host files.
     pub fn in_maintenance(&self) -> impl Iterator<Item = &String> {
         let own = self.hosts.iter().filter(|(_, host)| host.service == Service::Maintenance);
-        let listed = self.listed.hosts.iter().flat_map(|list| list.maintenance.keys());
+        let listed = self.listed.hosts.iter().flat_map(|list| {
+            // The addresses of a name are listed too, and the DataNode may use another name.
+            list.maintenance.keys().filter(|host| {
+                let name = host.split(':').next().unwrap_or_default();
+                list.addresses.get(name).is_none_or(Vec::is_empty)
+            })
+        });
         own.map(|(name, _)| name).chain(listed)
     }
 
@@ -77,6 +83,17 @@ impl DatanodeSettings {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_listed_host_in_maintenance_goes_by_its_addresses_if_it_has_any() {
+        let mut settings = DatanodeSettings::default();
+        settings.listed.hosts = Some(HostList {
+            maintenance: ["10.0.0.1:9866", "a:9866", "b"].map(|own| (own.into(), 1)).into(),
+            addresses: [("a".into(), vec!["10.0.0.1".into()]), ("b".into(), vec![])].into(),
+            ..Default::default()
+        });
+        assert_eq!(Vec::from_iter(settings.in_maintenance()), ["10.0.0.1:9866", "b"]);
+    }
 
     #[test]
     fn new_lists_clear_only_the_entries_that_repeated_the_former_ones() {

@@ -4,7 +4,9 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
-use metafs_hadoop_proto::hdfs::{ChecksumProto, ClientReadStatusProto, OpReadBlockProto, Status};
+use metafs_hadoop_proto::hdfs::{
+    ChecksumProto, ChecksumTypeProto, ClientReadStatusProto, OpReadBlockProto, Status,
+};
 use prost::Message as _;
 
 use super::framing::READ_BLOCK;
@@ -42,6 +44,11 @@ impl BlockReader {
     /// The kind of CRC that the replica has.
     pub fn checksum(&self) -> ChecksumProto {
         self.checksum
+    }
+
+    /// A DataNode also sends a replica whose file of checksums is lost.
+    pub fn has_checksums(&self) -> bool {
+        self.checksum.r#type() != ChecksumTypeProto::ChecksumNull
     }
 
     /// Returns the next bytes, which match their checksums. They are empty after the range.

@@ -120,16 +120,26 @@ impl Part {
     }
 }
 
-/// Reads a whole replica, and compares it with its checksums.
+/// Reads a whole replica, and returns whether it matches its checksums. `None`: it has none.
 ///
 /// # Errors
 /// Why it cannot be read.
-pub async fn verify(connector: &Connector, block: Block, from: &Location) -> Result<(), String> {
-    let mut part = Part { block, range: 0..block.length, open: None };
-    while !part.range.is_empty() {
-        step(from, part.read(connector, from)).await?;
+pub async fn verify(
+    connector: &Connector,
+    block: Block,
+    from: &Location,
+) -> Result<Option<bool>, String> {
+    let link = step(from, connector.connect(from, block, Mode::Read)).await?;
+    let mut reader = step(from, BlockReader::open(link, 0..block.length)).await?;
+    while reader.has_checksums() {
+        match step(from, async { Ok(reader.read().await) }).await? {
+            Ok(bytes) if bytes.is_empty() => return Ok(Some(true)),
+            Ok(_) => {}
+            Err(ReadError::Corrupt) => return Ok(Some(false)),
+            Err(error) => return Err(error.to_string()),
+        }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// A range of one block.

@@ -116,18 +116,22 @@ public class ReplicasTest extends ClusterTest {
   @Test
   public void onlyATrueReportOfCorruptionOutlastsAFailover() throws Exception {
     addNodes(1);
-    client.write("/damaged", 1, BLOCK);
-    corrupt(cluster.replicas().get(0));
+    client.write("/damaged", 1, 2 * BLOCK);
+    for (Node.Replica replica : cluster.replicas()) corrupt(replica);
+    // Without its checksums, a replica can be read without an error.
+    Node.Replica bare = cluster.replicas().get(0);
+    Files.delete(java.nio.file.Path.of(bare.file() + "_" + bare.stamp() + ".meta"));
     client.write("/intact", 1, BLOCK);
     servers.awaitBlocks("paused", false);
     long before = servers.leaderStatus().get("appliedIndex").asLong();
-    LocatedBlock[] both = {client.blocks("/damaged").get(0), client.blocks("/intact").get(0)};
-    client.fs.getClient().reportBadBlocks(both);
-    servers.awaitBlocks("missing", 2);
+    for (String path : List.of("/damaged", "/intact")) {
+      client.fs.getClient().reportBadBlocks(client.blocks(path).toArray(LocatedBlock[]::new));
+    }
+    servers.awaitBlocks("missing", 3);
     eventually(() -> assertTrue(servers.leaderStatus().get("appliedIndex").asLong() > before));
     servers.failOver();
     eventually(() -> client.fsck("/intact").mentions("is HEALTHY"));
-    servers.awaitBlocks("missing", 1);
+    servers.awaitBlocks("missing", 2);
     assertEquals(1, client.fsck("/damaged").status());
   }
 
