@@ -296,6 +296,10 @@ fn replicas_may_return_after_a_start_and_from_maintenance() {
         hosts: [("host-a".into(), host)].into(),
         ..Default::default()
     });
+    // Only a full report shows which blocks it does not have.
+    assert_eq!(may_return(now + DEAD_AFTER), [true, true]);
+    full_report(&datanodes, "a", "a", [replica(1)]).unwrap();
+    datanodes.finish_report("a", 0);
     assert_eq!(may_return(now + DEAD_AFTER), [true, false]);
 }
 

@@ -200,6 +200,7 @@ fn the_balancer_gets_a_group_with_one_index_for_each_datanode() {
     let found = response.message::<GetBlocksResponseProto>().blocks.blocks;
     let [found] = &found[..] else { panic!("{found:?}") };
     assert_eq!((found.block.block_id, found.block.num_bytes), (group.block_id, group.num_bytes));
-    assert_eq!((found.indices(), found.data_block_num()), (&[0, 1, 6, 7, 8][..], 6));
-    assert_eq!(found.storage_uuids, [0, 1, 6, 7, 8].map(|at| datanodes[at].storage().storage_uuid));
+    // An index with two replicas comes last.
+    assert_eq!((found.indices(), found.data_block_num()), (&[0, 1, 7, 8, 6][..], 6));
+    assert_eq!(found.storage_uuids, [0, 1, 7, 8, 6].map(|at| datanodes[at].storage().storage_uuid));
 }
