@@ -50,6 +50,13 @@ impl Deref for Replica {
     }
 }
 
+/// The warming thread must not close the store later, when the process may be exiting.
+impl Drop for Replica {
+    fn drop(&mut self) {
+        self.store.stop_warming();
+    }
+}
+
 impl Replica {
     /// Opens or creates the volume at `dir`, and starts its node.
     pub async fn start(

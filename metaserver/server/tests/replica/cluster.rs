@@ -51,6 +51,18 @@ async fn single_member_forms_a_cluster_and_keeps_its_state_after_a_restart() {
     assert_eq!(node.cluster_id().as_deref(), Some("one"));
 }
 
+/// A thread that still closes RocksDB when the process exits aborts it.
+#[test]
+fn a_member_without_a_shutdown_has_closed_its_volume_when_its_runtime_has_ended() {
+    for _ in 0..5 {
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        let mut cluster = runtime.block_on(Cluster::formed(1));
+        cluster.members[0].node = None;
+        drop(runtime);
+        Identity::open(&cluster.members[0].dir).unwrap();
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn interrupted_formation_can_only_be_repeated_with_the_same_id() {
     let mut cluster = Cluster::pristine(1).await;

@@ -95,6 +95,14 @@ impl Writer {
     }
 }
 
+/// The thread must not keep the volume locked after its log.
+impl Drop for Writer {
+    fn drop(&mut self) {
+        self.send(Request::Stop(oneshot::channel().0));
+        self.join();
+    }
+}
+
 /// Answers a request with an error.
 fn reject(request: Request, reason: &str) {
     let error = || io::Error::other(reason.to_owned());

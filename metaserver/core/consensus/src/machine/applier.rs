@@ -90,6 +90,13 @@ impl Applier {
     }
 }
 
+/// The thread must not close the state machine later, when the process may be exiting.
+impl Drop for Applier {
+    fn drop(&mut self) {
+        self.join();
+    }
+}
+
 fn is_small(entries: &[Entry]) -> bool {
     entries.len() <= MAX_SHORT && entries.iter().all(|entry| entry_size(entry) <= MAX_SHORT_SIZE)
 }

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use openraft::EntryPayload;
 use parking_lot::{Condvar, Mutex};
 
+use super::cluster::TIMEOUT;
 use crate::codec::{self, LogIdCode, MembershipCode};
 use crate::identity::Identity;
 use crate::machine::{Observers, OnProgress, Pace, StateMachine, Verdict};
@@ -74,7 +75,9 @@ impl StateMachine for Words {
         if *is_stalled && matches!(pace, Pace::Short(_)) {
             return Ok(Vec::new());
         }
-        self.resumed.wait_while(&mut is_stalled, |is_stalled| *is_stalled);
+        // A test that fails during a stall waits for this thread.
+        let stall = self.resumed.wait_while_for(&mut is_stalled, |is_stalled| *is_stalled, TIMEOUT);
+        assert!(!stall.timed_out(), "the stall has not ended");
         let (meta, words) = &mut *self.content.lock();
         let apply = |entry: &Entry| -> Outcome {
             meta.last_log_id = Some(entry.log_id);

@@ -68,6 +68,11 @@ impl Store {
         }
     }
 
+    /// Waits until that thread has exited.
+    pub fn stop_warming(&self) {
+        self.warming.stop();
+    }
+
     /// Whether the cache is being warmed, or is about to be.
     pub fn is_warming(&self) -> bool {
         let finished = *self.warming.finished.lock();
