@@ -5,13 +5,15 @@ use metafs_namespace::blocks::{Block, FileBlock, LAST_RESERVED_BLOCK, Target};
 use metafs_namespace::command::{BlockOp, CreateOptions, ImportChunk, QuotaChange};
 use metafs_namespace::inode::Body;
 use metafs_namespace::losses::Acceptance;
+use metafs_namespace::settings::{Hours, UndeleteSettings};
 use metafs_namespace::snapshots::is_holder;
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::striping::{GroupId, block_number};
+use metafs_namespace::undelete::Undelete;
 use metafs_namespace::{ErrorKind, Format, FsError, Mutation, Op, Reply, Settings, keys};
 
 use crate::blocks::{self, added, complete, complete_inline, sync};
-use crate::check::check_rows;
+use crate::check::{check_rows, reap};
 use crate::fs::*;
 use crate::snapshots::{allow, create_snapshot, delete_snapshot, merge};
 use crate::tiers::settle;
@@ -201,6 +203,23 @@ fn a_group_that_only_a_snapshot_has_is_charged_with_its_parity_and_survives_an_i
     fs.must(delete_snapshot("/", "s"));
     merge(fs);
     assert_eq!((row(fs, block), space(fs)), (None, 0));
+    check_rows(&fs.rows);
+}
+
+#[test]
+fn a_deleted_striped_file_keeps_its_group_and_comes_back_with_its_parity() {
+    let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(1) });
+    let fs = &mut Fs::formed(Some(Format::V6), Settings { undelete, ..Settings::default() });
+    fs.apply(Op::CreateBlockPool(Box::new(block_pool()))).unwrap();
+    let (_, group) = write(fs, "/f", 2 * CELL);
+    let before = (row(fs, group), fs.status("/f").unwrap());
+    fs.must(delete("/f", false));
+    reap(&mut fs.rows, 100);
+    assert_eq!((space(fs), fs.view().kept_totals().unwrap().usage.space), (0, 5 * CELL));
+    assert_eq!(row(fs, group), before.0);
+    fs.must(Mutation::Undelete(Undelete { id: 1, ..Undelete::default() }));
+    assert_eq!((row(fs, group), fs.status("/f").unwrap()), before);
+    assert_eq!(space(fs), 5 * CELL);
     check_rows(&fs.rows);
 }
 

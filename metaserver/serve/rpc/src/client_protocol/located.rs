@@ -188,3 +188,39 @@ pub(super) fn check_unlocated(call: &Call<'_>, path: &str, blocks: &[u64]) -> Re
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use metafs_namespace::striping::{GroupId, Striping};
+
+    use super::*;
+
+    /// HDFS-17599.
+    #[test]
+    fn a_group_omits_datanodes_in_maintenance_only_if_enough_other_indices_answer() {
+        let block = Block { id: GroupId::numbered(1).get(), generation_stamp: 1, length: 3 };
+        let striping = Some(Striping { policy: 2, data: 3, parity: 2, cell: 1 });
+        let group = FileBlock { striping, ..FileBlock::committed(block) };
+        let address = "127.0.0.1:1".parse().unwrap();
+        let any = block_store::group_workers(&Datanodes::default(), &group, address).remove(0);
+        // Each word has an index, and perhaps "m" for maintenance or "s" for a stale DataNode.
+        for (all, left) in [
+            ("0 1m 2 3m 4", vec![0, 2, 4]),
+            ("0 1m 2 3m 4s", vec![0, 1, 2, 3, 4]),
+            ("0 1m 2 2", vec![0, 1, 2, 2]),
+        ] {
+            let locate = |word: &str| {
+                let mut own = Location { index: word[..1].parse().ok(), ..any.clone() };
+                match &word[1..] {
+                    "m" => own.datanode.admin_state = AdminState::InMaintenance,
+                    "s" => own.datanode.silent_ms = u64::MAX,
+                    _ => {}
+                }
+                own
+            };
+            let mut locations = Vec::from_iter(all.split(' ').map(locate));
+            skip_maintenance(&group, &mut locations);
+            assert_eq!(Vec::from_iter(locations.iter().filter_map(|own| own.index)), left, "{all}");
+        }
+    }
+}
