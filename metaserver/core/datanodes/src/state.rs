@@ -444,7 +444,7 @@ impl State {
                     datanode.orders.deletions.remove(&id);
                 }
                 ReplicaEvent::Received | ReplicaEvent::Receiving if is_known || room.is_ok() => {
-                    record(&mut self.replicas, replica, storage, &siblings);
+                    record(&mut self.replicas, &self.leftovers, replica, storage, &siblings);
                     self.leftovers.add(storage, id);
                     if !datanode.orders.is_deleting(replica) {
                         datanode.orders.deletions.remove(&id);
@@ -530,17 +530,9 @@ impl State {
             }
         }
         for replica in replicas.iter().filter(|replica| !changed.contains(&replica.block)) {
-            // A DataNode keeps reporting a damaged replica as finalized.
-            let damaged = Replica { state: ReplicaState::Damaged, ..*replica };
-            let is_here = |(at, _): &(_, _)| *at == report.storage || siblings.contains(at);
-            let known = self.replicas.replicas(replica.block).find(is_here);
-            match known {
-                Some((at, _)) if at != report.storage => self.replicas.remove(replica.block, at),
-                Some((at, _)) if self.leftovers.hides(at, replica.block) => {}
-                Some((_, known)) if [*replica, damaged].contains(&known) => continue,
-                _ => {}
+            if !record(&mut self.replicas, &self.leftovers, replica, report.storage, &siblings) {
+                continue;
             }
-            self.replicas.insert(replica, report.storage);
             self.leftovers.add(report.storage, replica.block);
             if let Some(leadership) = &mut self.leadership {
                 // Such a replica starts safe mode, which must not wait behind the other ones.
@@ -622,16 +614,31 @@ impl State {
     }
 }
 
-/// Adds a replica in place of any other one of its DataNode.
+/// Adds a replica in place of any other one of its DataNode. Returns false if nothing has changed.
 ///
 /// A DataNode that moves a replica to another disk reports the old one as gone much later. If both
 /// counted, the leader would delete the only one as an excess replica.
-fn record(map: &mut ReplicaMap, replica: &Replica, at: StorageNumber, siblings: &[StorageNumber]) {
-    let former = map.replicas(replica.block).find(|(other, _)| siblings.contains(other));
-    if let Some((other, _)) = former {
-        map.remove(replica.block, other);
+fn record(
+    map: &mut ReplicaMap,
+    leftovers: &Leftovers,
+    replica: &Replica,
+    at: StorageNumber,
+    siblings: &[StorageNumber],
+) -> bool {
+    let id = replica.block;
+    let former = map.replicas(id).find(|(other, _)| *other == at || siblings.contains(other));
+    // A DataNode reports a damaged replica as finalized, also after it has moved it.
+    let damaged = Replica { state: ReplicaState::Damaged, ..*replica };
+    let is_marked = replica.state == ReplicaState::Finalized
+        && former.is_some_and(|(other, known)| known == damaged && !leftovers.hides(other, id));
+    let replica = if is_marked { &damaged } else { replica };
+    match former {
+        Some((other, _)) if other != at => map.remove(id, other),
+        Some((_, known)) if known == *replica && !leftovers.hides(at, id) => return false,
+        _ => {}
     }
     map.insert(replica, at);
+    true
 }
 
 pub(crate) fn block(replica: &Replica) -> Block {

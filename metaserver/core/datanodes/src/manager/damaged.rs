@@ -10,6 +10,7 @@ use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::striping::row_id;
 
 use super::Findings;
+use crate::datanode::Datanode;
 use crate::state::block;
 use crate::{Datanodes, ReplicaState};
 
@@ -40,10 +41,11 @@ impl Marks {
             return Ok(());
         }
         let mut state = datanodes.state.write();
+        let may_report = |own: &Datanode| !own.is_reported || own.is_stale(now);
         for own in std::mem::take(&mut self.awaited) {
             if state.mark(&own.datanode, &own.block, ReplicaState::Damaged, now).is_some() {
                 state.reread(own);
-            } else if state.datanodes.get(&own.datanode).is_none_or(|it| !it.is_known) {
+            } else if state.datanodes.get(&own.datanode).is_none_or(may_report) {
                 self.awaited.push(own);
             }
         }
@@ -95,18 +97,10 @@ impl Marks {
             return Ok(None);
         }
         let added = Vec::from_iter(all.iter().filter(|own| !stored.contains(own)));
-        let removed = Vec::from_iter(stored.iter().filter(|own| !all.contains(own)));
         let mut state = datanodes.state.write();
         for own in added {
             // Another leader may have found it intact since this server got the report.
             if !state.leadership.iter().any(|it| it.marked.contains(own.block.id)) {
-                state.reread(own.clone());
-            }
-        }
-        for own in removed {
-            // The reports do not tell a new copy from one that has moved to another disk.
-            let found = state.finished_replica(&own.datanode, &own.block, now);
-            if found.is_some_and(|it| it.replica.state == ReplicaState::Finalized) {
                 state.reread(own.clone());
             }
         }

@@ -310,7 +310,7 @@ impl Manager {
         if round.may_command {
             proposals.extend(self.ledger.advance(&self.datanodes, view)?);
         }
-        if round.may_command && (is_tick || self.findings.missing.len() > missing_before) {
+        if !is_following && (is_tick || self.findings.missing.len() > missing_before) {
             proposals.extend(self.marks.record(&self.datanodes, view, &self.findings, now)?);
         }
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })

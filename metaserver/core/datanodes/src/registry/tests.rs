@@ -608,6 +608,24 @@ fn damaged_replicas_are_the_last_resort_also_after_a_full_report() {
     assert_eq!(locations(&datanodes, 1, now), ["b"]);
 }
 
+#[test]
+fn a_damaged_replica_keeps_its_mark_on_another_disk_until_it_is_deleted() {
+    let now = Instant::now();
+    let datanodes = registered(&["a", "b"], now);
+    for uuid in ["a", "b"] {
+        report(&datanodes, uuid, uuid, 1, ReplicaEvent::Received);
+    }
+    assert!(datanodes.mark_damaged("a", &block(&replica(1)), now));
+    report(&datanodes, "a", "second", 1, ReplicaEvent::Received);
+    assert_eq!(locations(&datanodes, 1, now), ["b"]);
+    full_report(&datanodes, "a", "third", [replica(1)]).unwrap();
+    assert_eq!(locations(&datanodes, 1, now), ["b"]);
+    for event in [ReplicaEvent::Deleted, ReplicaEvent::Received] {
+        report(&datanodes, "a", "third", 1, event);
+    }
+    assert_eq!(locations(&datanodes, 1, now).len(), 2);
+}
+
 #[tokio::test(start_paused = true)]
 async fn wait_for_a_replica_ends_with_its_report_or_the_timeout() {
     let datanodes = Arc::new(registered(&["a"], Instant::now()));

@@ -2,6 +2,7 @@
 
 use metafs_namespace::Format;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::command::BlockOp;
 
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::groups::model::with_group;
@@ -50,6 +51,17 @@ fn a_group_stays_missing_through_restarts_that_a_datanode_misses() {
 }
 
 #[test]
+fn a_report_in_safe_mode_outlasts_a_failover() {
+    let (mut cluster, _) = with_group(5);
+    cluster.manage(BlockOp::SetSafeMode(true));
+    (0..3).for_each(|at| report(&cluster, at));
+    cluster.run(3);
+    cluster.elect(cluster.leader + 1);
+    cluster.run(3);
+    assert_eq!((cluster.status().missing, cluster.commands), (1, 0));
+}
+
+#[test]
 fn a_new_leader_reads_each_once_and_a_wrong_report_ends() {
     let (mut cluster, id) = with_ruined_group();
     assert!(cluster.known().next_to_reread(cluster.now).is_none());
@@ -89,10 +101,40 @@ fn a_leader_that_returns_reads_a_replica_that_another_one_has_found_intact() {
 }
 
 #[test]
-fn a_damaged_replica_is_read_when_its_datanode_reports_it_as_new() {
+fn a_replica_that_is_found_intact_is_not_read_again() {
+    let (mut cluster, _) = with_ruined_block();
+    cluster.elect(cluster.leader + 1);
+    cluster.run(3);
+    let (block, _) = cluster.known().next_to_reread(cluster.now).unwrap();
+    cluster.known().mark_intact(&cluster.datanodes[0].uuid, &block, cluster.now);
+    cluster.run(3);
+    assert!(cluster.known().next_to_reread(cluster.now).is_none());
+}
+
+#[test]
+fn a_damaged_replica_stays_missing_when_its_datanode_reports_it_as_new() {
     let (mut cluster, id) = with_ruined_block();
     let replica = cluster.datanodes[0].disk[&id];
     cluster.datanodes[0].store(replica);
     cluster.run(3);
-    assert_eq!(cluster.known().next_to_reread(cluster.now).unwrap().0.id, id);
+    assert_eq!(cluster.status().missing, 1);
+    cluster.elect(cluster.leader + 1);
+    cluster.run(3);
+    assert_eq!(cluster.status().missing, 1);
+}
+
+#[test]
+fn a_new_leader_that_has_missed_the_report_of_a_replica_keeps_its_mark() {
+    let mut cluster = Cluster::new(1);
+    cluster.absent = Some(1);
+    cluster.write(1, &[0], false);
+    cluster.run(15);
+    report(&cluster, 0);
+    cluster.run(3);
+    cluster.servers[1].known.require_registration(&cluster.datanodes[0].uuid);
+    cluster.elect(1);
+    cluster.run(3);
+    cluster.absent = None;
+    cluster.run(15);
+    assert_eq!((cluster.status().missing, cluster.status().corrupt), (1, 1));
 }
