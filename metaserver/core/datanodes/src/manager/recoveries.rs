@@ -132,7 +132,7 @@ impl Recoveries {
         };
         // A DataNode that is only late may have data: HBase flushes without recording a length. So
         // this needs a request, waits until the DataNode counts as dead, and deletes no replica.
-        let is_overdue = is_deserted && !is_void && !state.expects_datanodes(now);
+        let is_overdue = is_deserted && !is_void && !state.may_lack_datanodes(now);
         let is_requested = state.leadership.iter().any(|own| own.close_requests.contains(block.id));
         // A block that is cut to its stored bytes would outdate the replicas that come back.
         if is_overdue

@@ -196,3 +196,19 @@ fn stripes_on_dead_datanodes_are_missing_until_they_return_or_a_person_gives_the
         assert_eq!((cluster.status().missing, cluster.status().orphaned), (0, u64::from(gives_up)));
     }
 }
+
+#[test]
+fn no_request_gives_up_what_an_unregistered_datanode_in_maintenance_may_have() {
+    let (mut cluster, group) = open_group("222--");
+    let ids = [group, cluster.write(1, &[0], true)];
+    cluster.set_service(&[0], Service::Maintenance);
+    cluster.datanodes[0].kill();
+    cluster.reset(cluster.rows.clone());
+    cluster.revoke_lease(group);
+    ids.into_iter().for_each(|id| cluster.known().request_close(id));
+    for (service, is_kept) in [(Service::Maintenance, true), (Service::InService, false)] {
+        cluster.set_service(&[0], service);
+        cluster.run(2 * DEAD_AFTER);
+        assert_eq!(ids.map(|id| cluster.stored(id).is_some()), [is_kept; 2]);
+    }
+}
