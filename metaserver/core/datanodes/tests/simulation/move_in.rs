@@ -130,6 +130,9 @@ fn an_unfinished_group_that_looks_complete_in_an_image_prevents_the_takeover() {
     assert_eq!(obstacles(&cluster), [Obstacle::MissingBlocks { count: 1, accepted: 0 }]);
     store(&mut cluster, 3, ReplicaState::Finalized);
     assert_eq!(obstacles(&cluster), []);
+    cluster.datanodes[0].kill();
+    cluster.run(DEAD_AFTER + 5);
+    assert!(obstacles(&cluster).contains(&Obstacle::MissingBlocks { count: 1, accepted: 0 }));
 }
 
 #[test]

@@ -106,7 +106,8 @@ impl Group {
     /// Whether too few indices are finished, so that restarts of their DataNodes would ruin the group.
     pub fn is_unfinished(&self, holders: &[Holder]) -> bool {
         let is_finished = |own: &Holder, part: &Block| {
-            has_data(own, part) && own.condition(part) != Condition::Finishing
+            let is_whole = has_data(own, part) && own.condition(part) != Condition::Finishing;
+            is_whole && own.standing.is_live
         };
         self.indices(holders, is_finished).count() < self.needed()
     }
