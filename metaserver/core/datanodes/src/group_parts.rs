@@ -36,6 +36,10 @@ impl Part<'_> {
         self.serves() && self.service != Service::Decommission
     }
 
+    pub fn surely_stays(&self) -> bool {
+        self.stays() && self.surely_serves()
+    }
+
     pub fn stays_or_returns(&self) -> bool {
         self.stays() || (!self.is_live && self.service == Service::Maintenance)
     }

@@ -55,8 +55,10 @@ impl Reserves {
             && is_readable
             && expected.indices().min(expected.datanodes()) < group.wanted().count();
         self.lacking.set(id, u32::try_from(staying.datanodes()).ok().filter(|_| lacks));
-        self.pairs.set(id, is_readable && !staying.survives_two());
-        self.in_one_rack.set(id, round.has_racks && is_readable && !staying.survives_rack());
+        let lasting = is_open.then(|| margin(&parts, needed, Part::surely_stays));
+        let lasting = lasting.as_ref().unwrap_or(&staying);
+        self.pairs.set(id, is_readable && !lasting.survives_two());
+        self.in_one_rack.set(id, round.has_racks && is_readable && !lasting.survives_rack());
         let striping = group.striping;
         self.policies
             .set(group.id.number(), Some((striping.policy, striping.data, striping.parity)));

@@ -83,6 +83,20 @@ fn a_datanode_that_may_have_moved_before_its_first_byte_is_no_spare() {
 }
 
 #[test]
+fn a_writer_survives_neither_two_datanodes_nor_a_rack_with_one_that_may_have_moved() {
+    let mut cluster = Cluster::new(5);
+    cluster.set_racks("aabbc");
+    cluster.run(20);
+    cluster.begin_group(&[0, 1, 2, 3, 4]);
+    for survives in [true, false] {
+        let known = after(&mut cluster, 5);
+        assert_eq!((known.survives_two, known.survives_rack), (survives, survives));
+        cluster.datanodes[4].kill();
+        cluster.datanodes[4].is_down = false;
+    }
+}
+
+#[test]
 fn a_restarted_leader_keeps_each_datanode_of_a_writer_from_its_registration_on() {
     let mut cluster = Cluster::new(5);
     cluster.begin_group(&[0, 1, 2, 3, 4]);
