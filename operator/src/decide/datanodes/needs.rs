@@ -115,10 +115,7 @@ impl<'a> Needs<'a> {
             ));
         }
         needs.check_copies()?;
-        let is_silent = |status: &&DatanodeStatus| stays(status) && !is_reporting(status);
-        if let Some(DatanodeStatus { host_name, .. }) = needs.without_pod().find(is_silent) {
-            return Err(Cause::DataNodeDown.hold(format!("{host_name} does not report.")));
-        }
+        needs.check_without_pod(stays)?;
         Ok(needs)
     }
 
@@ -127,9 +124,15 @@ impl<'a> Needs<'a> {
         self.leader.redundancy.as_ref()
     }
 
-    fn without_pod(self) -> impl Iterator<Item = &'a DatanodeStatus> {
-        let known = self.leader.datanodes.iter();
-        known.filter(|status| self.view.nodes_in_set().all(|node| node.host != status.host_name))
+    /// Fails while a DataNode that `matters` and has no pod is silent. Until it is dead, the
+    /// leader's counts include its replicas.
+    fn check_without_pod(self, matters: fn(&DatanodeStatus) -> bool) -> Result<(), Hold> {
+        let silent = self.leader.datanodes.iter().filter(|own| matters(own) && !is_reporting(own));
+        let mut hosts = silent.map(|own| &own.host_name);
+        match hosts.find(|host| self.view.nodes_in_set().all(|node| node.host != **host)) {
+            Some(host) => Err(Cause::DataNodeDown.hold(format!("{host} does not report."))),
+            None => Ok(()),
+        }
     }
 
     fn staying(self) -> impl Iterator<Item = &'a DatanodeStatus> {
@@ -285,5 +288,6 @@ pub fn check_restart(view: &DataNodesView, node: &DataNodeView) -> Result<(), Ho
     }
     let needs = Needs::new(view)?;
     needs.check_groups(node)?;
+    needs.check_without_pod(is_counted)?;
     if needs.seems_saturated() { Ok(()) } else { needs.check_copies() }
 }

@@ -1,7 +1,7 @@
 //! DataNodes that erasure-coded groups need.
 
 use metafs_admin_api::striping::GroupId;
-use metafs_admin_api::{NeededGroup, Redundancy};
+use metafs_admin_api::{AdminState, DatanodeStatus, NeededGroup, Redundancy};
 
 use super::simulator::{Simulator, leader};
 use crate::decide::datanodes::evictions::Evictions;
@@ -25,5 +25,25 @@ fn a_group_without_a_spare_holds_restarts_and_evictions_that_keep_the_disks() {
         }
         view.nodes[1].disruption_allowed = true;
         assert_eq!(check_restart(&view, &view.nodes[1]), Ok(()));
+    }
+}
+
+#[test]
+fn a_silent_datanode_without_a_pod_holds_restarts_while_the_leader_counts_its_blocks() {
+    for (live, admin_state, holds) in [
+        (true, AdminState::InService, true),
+        (true, AdminState::InMaintenance, true),
+        (true, AdminState::Decommissioning, true),
+        (true, AdminState::Decommissioned, false),
+        (false, AdminState::InService, false),
+    ] {
+        let mut view = Simulator::ready(3).view();
+        let host_name = "outside".into();
+        let silent = DatanodeStatus { host_name, live, admin_state, ..Default::default() };
+        leader(&mut view).datanodes.push(silent);
+        let message = check_restart(&view, &view.nodes[0]).err().map(|hold| hold.message);
+        assert_eq!(message.as_deref(), holds.then_some("outside does not report."));
+        view.nodes[0].disruption_allowed = true;
+        assert_eq!(check_restart(&view, &view.nodes[0]), Ok(()));
     }
 }
