@@ -98,7 +98,8 @@ impl Writer {
 /// The thread must not keep the volume locked after its log.
 impl Drop for Writer {
     fn drop(&mut self) {
-        self.send(Request::Stop(oneshot::channel().0));
+        // A closed queue ends it without a further write, unlike `Request::Stop`.
+        self.queue = channel().0;
         self.join();
     }
 }
@@ -152,9 +153,8 @@ impl Worker {
                     let reason = FatalReason::Log(e.to_string());
                     self.fatal.set(reason.clone());
                     let reason = reason.to_string();
-                    group.into_iter().for_each(|r| reject(r, &reason));
-                    // Requests that are still queued need an answer too.
-                    while let Ok(request) = requests.recv() {
+                    // Later requests need an answer too.
+                    for request in group.into_iter().chain(requests) {
                         let last = matches!(request, Request::Stop(_));
                         reject(request, &reason);
                         if last {
@@ -227,4 +227,36 @@ fn acknowledge(group: Vec<Request>) -> bool {
         }
     }
     stop
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::segments::Segments;
+    use super::*;
+    use crate::identity::Identity;
+    use crate::testing::cluster::TIMEOUT;
+    use crate::volume::Volume;
+
+    #[test]
+    fn a_stop_ends_the_thread_even_if_its_own_write_fails() {
+        let dir = tempfile::tempdir().unwrap();
+        let Volume { identity, fatal, metrics } = Volume::open(dir.path()).unwrap();
+        let log = Appender::open(Segments::list(identity).unwrap(), None).unwrap();
+        std::fs::remove_dir_all(Identity::log_dir(dir.path())).unwrap();
+        let shared = Shared {
+            tail: Arc::new(Mutex::new(Tail::new(0, None, None))),
+            committed: watch::channel(None).1,
+            high_water: Arc::default(),
+        };
+        let worker = Worker { log, shared, fatal: fatal.clone(), metrics };
+        let ((queue, requests), (ended, end)) = (channel(), channel());
+        queue.send(Request::Truncate(None, oneshot::channel().0)).unwrap();
+        queue.send(Request::Stop(oneshot::channel().0)).unwrap();
+        std::thread::spawn(move || {
+            worker.run(&requests);
+            ended.send(()).unwrap();
+        });
+        end.recv_timeout(TIMEOUT).unwrap();
+        assert!(matches!(fatal.reason(), Some(FatalReason::Log(_))));
+    }
 }
