@@ -444,7 +444,10 @@ impl State {
                     datanode.orders.deletions.remove(&id);
                 }
                 ReplicaEvent::Received | ReplicaEvent::Receiving if is_known || room.is_ok() => {
-                    record(&mut self.replicas, &self.leftovers, replica, storage, &siblings);
+                    // A former leader may have missed the deletion of a replica that it has marked.
+                    let keeps_mark = self.leadership.is_some();
+                    let place = (storage, &siblings[..]);
+                    record(&mut self.replicas, &self.leftovers, replica, place, keeps_mark);
                     self.leftovers.add(storage, id);
                     if !datanode.orders.is_deleting(replica) {
                         datanode.orders.deletions.remove(&id);
@@ -530,7 +533,8 @@ impl State {
             }
         }
         for replica in replicas.iter().filter(|replica| !changed.contains(&replica.block)) {
-            if !record(&mut self.replicas, &self.leftovers, replica, report.storage, &siblings) {
+            let place = (report.storage, &siblings[..]);
+            if !record(&mut self.replicas, &self.leftovers, replica, place, true) {
                 continue;
             }
             self.leftovers.add(report.storage, replica.block);
@@ -622,14 +626,15 @@ fn record(
     map: &mut ReplicaMap,
     leftovers: &Leftovers,
     replica: &Replica,
-    at: StorageNumber,
-    siblings: &[StorageNumber],
+    (at, siblings): (StorageNumber, &[StorageNumber]),
+    keeps_mark: bool,
 ) -> bool {
     let id = replica.block;
     let former = map.replicas(id).find(|(other, _)| *other == at || siblings.contains(other));
     // A DataNode reports a damaged replica as finalized, also after it has moved it.
     let damaged = Replica { state: ReplicaState::Damaged, ..*replica };
-    let is_marked = replica.state == ReplicaState::Finalized
+    let is_marked = keeps_mark
+        && replica.state == ReplicaState::Finalized
         && former.is_some_and(|(other, known)| known == damaged && !leftovers.hides(other, id));
     let replica = if is_marked { &damaged } else { replica };
     match former {

@@ -97,10 +97,18 @@ impl Marks {
             return Ok(None);
         }
         let added = Vec::from_iter(all.iter().filter(|own| !stored.contains(own)));
+        let removed = Vec::from_iter(stored.iter().filter(|own| !all.contains(own)));
         let mut state = datanodes.state.write();
         for own in added {
             // Another leader may have found it intact since this server got the report.
             if !state.leadership.iter().any(|it| it.marked.contains(own.block.id)) {
+                state.reread(own.clone());
+            }
+        }
+        for own in removed {
+            // If its former disk reports first, a replica that has moved looks like a new copy.
+            let found = state.finished_replica(&own.datanode, &own.block, now);
+            if found.is_some_and(|it| it.replica.state == ReplicaState::Finalized) {
                 state.reread(own.clone());
             }
         }

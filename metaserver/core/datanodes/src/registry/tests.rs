@@ -611,7 +611,8 @@ fn damaged_replicas_are_the_last_resort_also_after_a_full_report() {
 #[test]
 fn a_damaged_replica_keeps_its_mark_on_another_disk_until_it_is_deleted() {
     let now = Instant::now();
-    let datanodes = registered(&["a", "b"], now);
+    let datanodes = Arc::new(registered(&["a", "b"], now));
+    let _manager = crate::Manager::new(datanodes.clone(), 1, now);
     for uuid in ["a", "b"] {
         report(&datanodes, uuid, uuid, 1, ReplicaEvent::Received);
     }
@@ -622,6 +623,18 @@ fn a_damaged_replica_keeps_its_mark_on_another_disk_until_it_is_deleted() {
     assert_eq!(locations(&datanodes, 1, now), ["b"]);
     for event in [ReplicaEvent::Deleted, ReplicaEvent::Received] {
         report(&datanodes, "a", "third", 1, event);
+    }
+    assert_eq!(locations(&datanodes, 1, now).len(), 2);
+}
+
+#[test]
+fn a_server_that_does_not_lead_takes_a_received_replica_for_a_new_copy() {
+    let now = Instant::now();
+    let datanodes = registered(&["a", "b"], now);
+    report(&datanodes, "a", "a", 1, ReplicaEvent::Received);
+    assert!(datanodes.mark_damaged("a", &block(&replica(1)), now));
+    for uuid in ["a", "b"] {
+        report(&datanodes, uuid, uuid, 1, ReplicaEvent::Received);
     }
     assert_eq!(locations(&datanodes, 1, now).len(), 2);
 }

@@ -1,10 +1,13 @@
 //! A new leader knows the replicas that clients have reported as damaged.
 
+use std::time::Duration;
+
 use metafs_namespace::Format;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::BlockOp;
 
 use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::datanode::Datanode;
 use crate::groups::model::with_group;
 
 /// Reports the only replica of a DataNode to the leader, once.
@@ -101,14 +104,14 @@ fn a_leader_that_returns_reads_a_replica_that_another_one_has_found_intact() {
 }
 
 #[test]
-fn a_replica_that_is_found_intact_is_not_read_again() {
-    let (mut cluster, _) = with_ruined_block();
-    cluster.elect(cluster.leader + 1);
-    cluster.run(3);
-    let (block, _) = cluster.known().next_to_reread(cluster.now).unwrap();
-    cluster.known().mark_intact(&cluster.datanodes[0].uuid, &block, cluster.now);
-    cluster.run(3);
-    assert!(cluster.known().next_to_reread(cluster.now).is_none());
+fn a_damaged_replica_is_read_when_it_appears_on_another_disk_after_the_former_has_reported() {
+    let (mut cluster, id) = with_ruined_block();
+    let Datanode { uuid, kind, disk, .. } = &cluster.datanodes[0];
+    cluster.known().full_report(uuid, uuid, *kind, std::iter::empty()).unwrap();
+    cluster.known().full_report(uuid, "other", *kind, std::iter::once(Ok(disk[&id]))).unwrap();
+    cluster.now += Duration::from_secs(1);
+    cluster.step(cluster.leader);
+    assert_eq!(cluster.known().next_to_reread(cluster.now).unwrap().0.id, id);
 }
 
 #[test]
