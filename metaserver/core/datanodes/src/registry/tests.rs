@@ -430,8 +430,12 @@ fn a_sample_comes_from_a_part_of_the_blocks_unless_it_needs_all() {
     full_report(&datanodes, "a", "a", (0..50_000).map(replica)).unwrap();
     let ids =
         |limit| Vec::from_iter(datanodes.sample("a", None, 5, limit).iter().map(|block| block.id));
-    let few = BTreeSet::from_iter(ids(100));
-    assert!(few.len() == 100 && few.last().unwrap() - few.first().unwrap() < 25_000);
+    for _ in 0..200 {
+        let few = BTreeSet::from_iter(ids(100));
+        // A part that starts among the last blocks continues with the first ones.
+        let is_start = |start: &u64| few.iter().all(|id| (id + 50_000 - start) % 50_000 < 10_000);
+        assert!(few.len() == 100 && few.iter().any(is_start), "{few:?}");
+    }
     let mut all = ids(usize::MAX);
     all.sort_unstable();
     assert!(all.into_iter().eq(0..50_000));
