@@ -44,6 +44,10 @@ static SLOTS: Semaphore = Semaphore::const_new(PARALLEL_TESTS as usize);
 static INSTALLED: OnceCell<()> = OnceCell::const_new();
 static NAMESPACES: AtomicU32 = AtomicU32::new(0);
 
+/// A machine that runs other suites can be ten times slower for two minutes. This must stay below
+/// the five minutes for which a test turns the operator's polling off.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(240);
+
 const SYSTEM: &str = "metafs-system";
 const SHORT_LEASE: &str = "--lease-seconds=10";
 const ACCOUNT: &str = "metafs-operator";
@@ -457,7 +461,7 @@ pub fn message(cluster: &MetadataCluster, type_: &str) -> String {
     of_type.next().map(|condition| condition.message.clone()).unwrap_or_default()
 }
 
-/// Repeats `check` until it succeeds; panics with its last error after 90 seconds.
+/// Repeats `check` until it succeeds; panics with its last error after [`WAIT_TIMEOUT`].
 pub async fn until<T, E: Debug, F: Future<Output = Result<T, E>>>(
     description: &str,
     mut check: impl FnMut() -> F,
@@ -467,7 +471,7 @@ pub async fn until<T, E: Debug, F: Future<Output = Result<T, E>>>(
         match check().await {
             Ok(value) => return value,
             Err(last) => {
-                let timed_out = started.elapsed() >= Duration::from_secs(90);
+                let timed_out = started.elapsed() >= WAIT_TIMEOUT;
                 assert!(!timed_out, "waiting for {description}: {last:#?}");
             }
         }
