@@ -189,6 +189,8 @@ async fn cold_files_move_without_datanodes_and_their_former_objects_stay_while_t
         let before = files(&former);
         cluster.metactl_fails(DELETE, "the history still needs").await?;
         ensure!(before > 6 && files(&former) == before);
+        // The kill leaves such a file if the leader is writing the note.
+        std::fs::write(former.join("borrowed#00000000000000000007"), &next)?;
         give_up_history(cluster).await?;
         cluster.metactl_ok(DELETE).await?;
         ensure!(files(&former) == 0);

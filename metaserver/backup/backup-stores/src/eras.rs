@@ -2,7 +2,7 @@
 
 use futures::TryFutureExt as _;
 use futures::future::{BoxFuture, join_all};
-use metafs_backup::objects::once;
+use metafs_backup::objects::{Requests, once};
 use metafs_backup::{MAX_DELETES, OperationError, Retrier};
 
 use crate::Bucket;
@@ -13,6 +13,15 @@ const IN_FLIGHT: usize = 8;
 /// An object that exists while a move still needs the eras under a prefix. It names the target.
 pub fn borrowed_note(prefix: &str) -> String {
     format!("{prefix}/borrowed")
+}
+
+/// Deletes the [`borrowed_note`], and what a killed writer has left of one.
+///
+/// It ignores failures. A key may be valid only for the blocks, and then there is no note.
+pub async fn delete_borrowed_note(bucket: &dyn Bucket, requests: &Requests, prefix: &str) {
+    if requests.delete(&[borrowed_note(prefix)]).await.is_ok() {
+        requests.send(|| bucket.remove_leftovers(format!("{prefix}/"))).await.ok();
+    }
 }
 
 /// Deletes all below an [`crate::era_path`]. `deleted` gets the number of objects of each step.

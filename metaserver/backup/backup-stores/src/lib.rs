@@ -34,7 +34,7 @@ pub use any_store::AnyStore;
 pub use bucket::{Bucket, Parts, era_path};
 use cloud::Cloud;
 use directory::Directory;
-pub use eras::{borrowed_note, delete_era};
+pub use eras::{borrowed_note, delete_borrowed_note, delete_era};
 pub use transport::requests;
 
 /// An instance of Tablestore, a bucket or a directory, with all backups in it.

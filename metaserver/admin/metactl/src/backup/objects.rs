@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Error, ensure};
 use metafs_backup::BlockObjects;
-use metafs_backup_stores::{Bucket, Stores, borrowed_note, delete_era, era_path};
+use metafs_backup::objects::Requests;
+use metafs_backup_stores::{Bucket, Stores, delete_borrowed_note, delete_era, era_path};
 use metafs_namespace::settings::{Identity, Location};
 
 use super::locate::Located;
@@ -59,8 +60,7 @@ pub async fn delete(located: &Located, objects: &BlockObjects) -> anyhow::Result
         for era in eras {
             delete_era(&*bucket, era_path(&prefix, *era), retrier, &deleted).await;
         }
-        // The key may be valid only for the directory of the blocks. Then there is no note.
-        bucket.delete(vec![borrowed_note(&prefix)]).await.ok();
+        delete_borrowed_note(&*bucket, &Requests::new(bucket.clone()), &prefix).await;
     })
     .await
 }

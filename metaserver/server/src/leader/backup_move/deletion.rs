@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
 use metafs_backup::{Contents, StoreError, StoreErrorKind, kept_history};
-use metafs_backup_stores::{borrowed_note, delete_era, era_path};
+use metafs_backup_stores::{delete_borrowed_note, delete_era, era_path};
 use metafs_block_store::homes::{compare, compare_backups};
 use metafs_namespace::backup::moves::MoveStep;
 use metafs_namespace::block_backup::Likeness;
@@ -289,7 +289,7 @@ impl Move<'_> {
                 }
             }
         }
-        requests.delete(&[borrowed_note(&place.prefix)]).await.ok();
+        delete_borrowed_note(&*bucket, &requests, &place.prefix).await;
         self.propose(MoveStep::Emptied(home.identity())).await?;
         Ok(Some(line))
     }
