@@ -165,7 +165,7 @@ impl Relay {
             (CONTENT_TYPE, image.unwrap_or("application/octet-stream").to_owned()),
             (CONTENT_DISPOSITION, format!("attachment; filename*=UTF-8''{}", rules::encode(name))),
         ];
-        Ok((headers, answer.pass_on(permit)).into_response())
+        Ok((headers, answer.with_content().await?.pass_on(permit)).into_response())
     }
 
     /// Creates or overwrites a file.

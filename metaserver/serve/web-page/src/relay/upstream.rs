@@ -117,6 +117,22 @@ impl Answer {
             .map_err(|error| no_answer(address, error))
     }
 
+    /// Waits for the first bytes of a file. A DataNode sends its status before it reads them.
+    pub async fn with_content(self) -> Result<Self, FsError> {
+        let (head, body) = self.response.into_parts();
+        let mut rest = Box::pin(parts(body).fuse());
+        let first = rest.next().await.transpose().map_err(|_| {
+            let message = format!(
+                "{} has sent none of the file. A block may be missing or corrupt, which `hdfs fsck` \
+                 shows.",
+                self.upstream.address
+            );
+            FsError::new(ErrorKind::Io, message)
+        })?;
+        let body = Body::from_stream(stream::iter(first.map(Ok)).chain(rest));
+        Ok(Self { response: Response::from_parts(head, body), upstream: self.upstream })
+    }
+
     /// Streams the answer to the browser, as JSON. Of the peer's headers it keeps only the length.
     pub fn pass_on(self, permit: Permit) -> Response {
         let (head, body) = self.response.into_parts();
@@ -135,4 +151,35 @@ pub(super) fn parts(body: Body) -> impl Stream<Item = io::Result<Bytes>> {
         let part = timeout(IDLE_TIMEOUT, rest.next()).await?;
         Ok(part.transpose().map_err(io::Error::other)?.map(|part| (part, rest)))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Reads from a peer that announces so many bytes, sends `content`, and closes the connection.
+    async fn download(length: usize, content: &str) -> Result<Bytes, FsError> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let upstream = Upstream::connect(&listener.local_addr().unwrap().to_string()).await?;
+        let serve = async {
+            let mut lines = BufReader::new(listener.accept().await.unwrap().0).lines();
+            while lines.next_line().await.unwrap().is_some_and(|line| !line.is_empty()) {}
+            let answer = format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n{content}");
+            lines.into_inner().write_all(answer.as_bytes()).await.unwrap();
+        };
+        let (answer, ()) = tokio::join!(upstream.call(Method::GET, "/"), serve);
+        let Answer { response, upstream: _open } = answer?.with_content().await?;
+        Ok(axum::body::to_bytes(response.into_body(), usize::MAX).await.unwrap())
+    }
+
+    #[tokio::test]
+    async fn a_download_that_ends_before_its_first_byte_is_an_error_with_a_reason() {
+        assert_eq!(download(4, "text").await.unwrap(), "text");
+        assert_eq!(download(0, "").await.unwrap(), "");
+        let error = download(4, "").await.unwrap_err();
+        assert!(error.kind == ErrorKind::Io && error.to_string().contains("missing"), "{error}");
+    }
 }
