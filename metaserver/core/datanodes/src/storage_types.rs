@@ -18,6 +18,11 @@ impl StorageKind {
         }
     }
 
+    /// Whether a policy wants this type, other than as a fallback.
+    pub(crate) fn suits(self, policy: StoragePolicy) -> bool {
+        self.storage_type().is_some_and(|own| policy.types().contains(&own))
+    }
+
     /// Hadoop's name.
     pub fn name(self) -> &'static str {
         self.storage_type().map_or("RAM_DISK", StorageType::name)

@@ -57,7 +57,7 @@ impl Manager {
         self.findings.missing.set(id, !is_readable && !self.first_reports.is_due(id));
         let (mut needs_room, mut expects_spare) = (false, false);
         // What is left of a missing group is still copied from DataNodes that leave.
-        if let Some(shortage) = group.shortage(holders, round.spread) {
+        if let Some(shortage) = group.shortage(row.tier, holders, round.spread) {
             self.findings.under_replicated.set(id, is_readable);
             self.findings.last_replica.set(id, is_readable && shortage.1 == Priority::LastReplica);
             self.findings.misplaced.set(id, is_readable && shortage.1 == Priority::Misplaced);
@@ -71,9 +71,8 @@ impl Manager {
         if !is_readable {
             return false;
         }
-        let has_fallback = round.is_tiering || !row.tier.copy_fallbacks().is_empty();
         let Surplus { delete, keep, is_postponed } =
-            group.surplus((row.tier, has_fallback), holders, round.spread, needs_room);
+            group.surplus(row.tier, holders, round.spread, needs_room);
         if is_postponed || !(round.may_command || delete.is_empty()) {
             self.postpone(state, id, holders);
         }

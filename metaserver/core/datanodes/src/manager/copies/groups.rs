@@ -92,8 +92,12 @@ impl Copies {
         hosts: &[&Holder],
     ) -> Result<Vec<Location>, Attempt> {
         let limit = group.rack_limit(round.spread);
-        let most = if matches!(work, Work::Move(_)) { limit } else { usize::MAX };
+        let is_move = matches!(work, Work::Move(_));
+        let most = if is_move { limit } else { usize::MAX };
         let mut staying = group.staying(holders);
+        // The Mover would undo a move to a fallback type, unless the group gains a rack by it.
+        let keeps_type = is_move
+            && staying.iter().any(|own| indices.contains(own.index()) && own.kind.suits(row.tier));
         staying.retain(|own| !indices.contains(own.index()));
         let mut request = placement_request(state, round, row, holders, 1);
         for uuids in [&mut request.existing, &mut request.excluded] {
@@ -104,10 +108,12 @@ impl Copies {
         'limits: for per_rack in [limit].into_iter().chain((most > limit).then_some(most)) {
             while targets.len() < count {
                 let is_fit = |own: &Datanode| {
-                    let old = staying.iter().filter(|it| it.standing.rack == own.rack);
-                    let new = targets.iter().filter(|it| *it.datanode.rack == *own.rack);
+                    let old = staying.iter().filter(|it| it.standing.rack == own.rack).count();
+                    let new = targets.iter().filter(|it| *it.datanode.rack == *own.rack).count();
+                    let has_type = || state.room_on(own, row.tier.types(), request.block_size);
                     own.is_in_service(round.now)
-                        && old.count() + new.count() < per_rack
+                        && old + new < per_rack
+                        && (!keeps_type || old == 0 || has_type().is_some())
                         && may_receive(state, own, &group.block, round)
                 };
                 let (mut found, has_busy) =

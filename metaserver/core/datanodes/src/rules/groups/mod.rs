@@ -167,7 +167,7 @@ impl Group {
             in_service: in_service.count(),
             leaving: self.readable(holders).without(in_service).count(),
             corrupt: corrupt.count(),
-            is_misplaced: self.most_crowded(holders, spread).is_some(),
+            is_misplaced: !self.crowded(holders, spread).is_empty(),
         }
     }
 

@@ -76,21 +76,21 @@ impl Group {
         staying.collect()
     }
 
-    /// Returns the replica that should move first. None does while an index exists twice, because
+    /// Returns the replicas of which one should move. None does while an index exists twice, because
     /// the deletion of that surplus may be all that is needed.
-    pub(super) fn most_crowded<'a>(
+    pub(super) fn crowded<'a>(
         &self,
         holders: &'a [Holder],
         spread: Spread,
-    ) -> Option<(&'a Holder, Crowding)> {
+    ) -> Vec<(&'a Holder, Crowding)> {
         let (staying, limit) = (self.staying(holders), self.rack_limit(spread));
         if staying.windows(2).any(|pair| pair[0].index() == pair[1].index()) {
-            return None;
+            return Vec::new();
         }
         let movable = staying.iter().filter(|own| own.standing.is_in_service());
         movable
             .map(|own| (*own, Crowding::of(own, &staying, limit)))
             .filter(|(_, crowding)| *crowding != Crowding::default())
-            .max_by_key(|(own, crowding)| (*crowding, !own.standing.is_stale, own.lot))
+            .collect()
     }
 }

@@ -17,13 +17,14 @@ fn least_useful(
     doubles: &[&Holder],
     staying: &[&Holder],
     limit: usize,
-    (policy, has_fallback): (StoragePolicy, bool),
+    policy: StoragePolicy,
 ) -> usize {
     let usefulness = |own: &Holder| {
-        let is_wanted = own.kind.storage_type().is_some_and(|it| policy.types().contains(&it));
+        // The Mover changes the type, and would repeat a deleted copy. The Balancer keeps the type.
+        let is_retyped = own.is_moved && doubles.iter().any(|it| it.kind != own.kind);
         let crowding = Crowding::of(own, staying, limit);
-        let place = (!crowding.shares_datanode, is_wanted || has_fallback, Reverse(crowding));
-        (place, !own.is_moved, is_wanted, Reverse(neighbours(own, staying)), own.lot)
+        let place = (!crowding.shares_datanode, !is_retyped, Reverse(crowding));
+        (place, !own.is_moved, own.kind.suits(policy), Reverse(neighbours(own, staying)), own.lot)
     };
     (0..doubles.len()).min_by_key(|at| usefulness(doubles[*at])).unwrap_or_default()
 }
@@ -35,12 +36,9 @@ impl Group {
     /// choices of the lost one, so doubles go one index at a time, and only while there is a spare.
     ///
     /// `needs_room`: the group needs another DataNode, and all that could serve have a block of it.
-    ///
-    /// `has_fallback`: the leader may use another storage type to keep the limit of a rack. Without
-    /// that, the type counts more than the limit, as it does for a new group.
     pub fn surplus<'a>(
         &self,
-        (policy, has_fallback): (StoragePolicy, bool),
+        policy: StoragePolicy,
         holders: &'a [Holder],
         spread: Spread,
         needs_room: bool,
@@ -65,7 +63,7 @@ impl Group {
                 } else if has_spare || needs_room {
                     let (staying, limit) = (self.staying(holders), self.rack_limit(spread));
                     let mut found = surplus_by(&part, 1, same, gives_up, |doubles| {
-                        least_useful(doubles, &staying, limit, (policy, has_fallback))
+                        least_useful(doubles, &staying, limit, policy)
                     });
                     if !has_spare {
                         found.delete.retain(|own| !own.is_good(&part));
@@ -127,7 +125,7 @@ impl Group {
         for same in by_index(holders) {
             let mut keep = Vec::from_iter(self.select(same, Holder::counts));
             while keep.len() > 1 {
-                excess.push(keep.remove(least_useful(&keep, &staying, usize::MAX, (policy, true))));
+                excess.push(keep.remove(least_useful(&keep, &staying, usize::MAX, policy)));
             }
         }
         excess

@@ -2,7 +2,9 @@
 
 use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::Service;
+use metafs_namespace::storage_policy::StoragePolicy;
 
+use super::spread::Crowding;
 use super::{Group, Indices, Spread};
 use crate::rules::{Condition, Holder, Priority, is_in_maintenance};
 
@@ -38,12 +40,22 @@ impl Group {
     }
 
     /// Returns the next step for a group whose length is final. `None`: it lacks nothing.
-    pub fn shortage(&self, holders: &[Holder], spread: Spread) -> Option<(Work, Priority)> {
+    pub fn shortage(
+        &self,
+        policy: StoragePolicy,
+        holders: &[Holder],
+        spread: Spread,
+    ) -> Option<(Work, Priority)> {
         let present = self.indices(holders, Holder::counts);
         let available = self.indices(holders, Holder::is_source);
         let lacking = self.lacking(holders, present, available);
         if lacking.count() == 0 {
-            let (holder, crowding) = self.most_crowded(holders, spread)?;
+            // A block of a fallback type has more places to go.
+            let urgency = |(own, crowding): &(&Holder, Crowding)| {
+                (*crowding, !own.standing.is_stale, !own.kind.suits(policy), own.lot)
+            };
+            let (holder, crowding) =
+                self.crowded(holders, spread).into_iter().max_by_key(urgency)?;
             return Some(match crowding.shares_datanode {
                 _ if holder.standing.is_stale => (Work::Wait, Priority::Misplaced),
                 true if self.depends_on_one_datanode(holders) => {
