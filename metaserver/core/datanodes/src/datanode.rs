@@ -49,6 +49,8 @@ pub(crate) struct Datanode {
     pub is_outside: bool,
     /// It has sent a full report since then.
     pub is_reported: bool,
+    /// It has begun a full report, and not yet listed its last disk.
+    pub is_reporting: bool,
     /// It has sent any full report.
     pub is_known: bool,
     /// The first of these had replicas.
@@ -105,6 +107,7 @@ impl Datanode {
             at_address_since: now,
             is_outside: false,
             is_reported: false,
+            is_reporting: false,
             is_known: false,
             came_with_replicas: false,
             last_report: None,

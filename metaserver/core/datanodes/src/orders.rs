@@ -51,6 +51,9 @@ pub(crate) struct Leadership {
     pub newly_given_up: Vec<GivenUp>,
     /// The blocks with a replica that this leader has marked as damaged or intact.
     pub marked: BlockSet,
+    /// The damaged replicas that were deleted or found intact since the manager's last step: the id
+    /// of the block, and the UUID of the DataNode.
+    pub ended_marks: Vec<(u64, String)>,
     /// See [`crate::Datanodes::next_to_reread`].
     pub to_reread: Vec<DamagedReplica>,
     pub board: JobBoard,

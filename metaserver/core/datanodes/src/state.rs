@@ -428,7 +428,8 @@ impl State {
         let mut changed = self.reports.get_mut(&storage).map(|(_, changed)| changed);
         for (replica, event) in events {
             let id = replica.block;
-            let is_known = self.replicas.replicas(id).any(|(other, _)| other == storage);
+            let known = self.replicas.replicas(id).find(|(other, _)| *other == storage);
+            let is_known = known.is_some();
             if *event == ReplicaEvent::Received {
                 self.reservations.release(id, datanode.index);
                 if InternalId::of(id).is_none() {
@@ -439,6 +440,11 @@ impl State {
             }
             match event {
                 ReplicaEvent::Deleted if is_known => {
+                    if let Some(leadership) = &mut self.leadership
+                        && known.is_some_and(|(_, own)| own.state == ReplicaState::Damaged)
+                    {
+                        leadership.ended_marks.push((id, uuid.into()));
+                    }
                     self.replicas.remove(id, storage);
                     datanode.moved.remove(id);
                     datanode.orders.deletions.remove(&id);
@@ -493,6 +499,7 @@ impl State {
         let Some(storage) = self.number(uuid, storage, kind)? else {
             return Ok(None);
         };
+        self.datanodes.get_mut(uuid).ok_or(NotRegistered)?.is_reporting = true;
         self.last_report += 1;
         self.reports.insert(storage, (self.last_report, HashSet::new()));
         Ok(Some(FullReport { storage, id: self.last_report }))

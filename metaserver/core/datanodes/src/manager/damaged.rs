@@ -10,8 +10,7 @@ use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::striping::row_id;
 
 use super::Findings;
-use crate::datanode::Datanode;
-use crate::state::block;
+use crate::state::{State, block};
 use crate::{Datanodes, ReplicaState};
 
 /// Limit of recorded replicas. Each change writes all of them.
@@ -20,13 +19,24 @@ const MAX_RECORDED: usize = 1024;
 #[derive(Debug, Default)]
 pub(super) struct Marks {
     has_inherited: bool,
-    /// The marks of former leaders whose DataNodes have not reported yet.
-    awaited: Vec<DamagedReplica>,
+    /// The marks that this leader has inherited or recorded, and that have not ended.
+    kept: Vec<DamagedReplica>,
+}
+
+/// Whether a DataNode may still list a replica that is absent now.
+fn may_report(state: &State, uuid: &str, now: Instant) -> bool {
+    match state.datanodes.get(uuid) {
+        Some(own) => !own.is_reported || own.is_reporting || own.is_stale(now),
+        None => state.replaced.iter().all(|own| own != uuid),
+    }
 }
 
 impl Marks {
-    /// Marks the recorded replicas that are reported by now. Call it before the checks of a step.
-    pub fn inherit<R: Rows + ?Sized>(
+    /// Marks a recorded replica again if a report lists it without its mark. A DataNode knows no
+    /// marks, and a replica that it lists on another disk looks like a new copy.
+    ///
+    /// Call it before the checks of a step.
+    pub fn restore<R: Rows + ?Sized>(
         &mut self,
         datanodes: &Datanodes,
         view: &View<'_, R>,
@@ -34,20 +44,32 @@ impl Marks {
     ) -> Result<(), RowsError> {
         if !std::mem::replace(&mut self.has_inherited, true) {
             for own in view.damaged_replicas()? {
-                self.awaited.extend(view.block_by_id(own.block.id)?.map(|_| own));
+                self.kept.extend(view.block_by_id(own.block.id)?.map(|_| own));
             }
+            self.kept.iter().for_each(|own| datanodes.reread(own.clone()));
         }
-        if self.awaited.is_empty() {
+        let state = datanodes.state.read();
+        let mut unmarked = Vec::new();
+        self.kept.retain(|own| {
+            let found = state.finished_replica(&own.datanode, &own.block, now);
+            if found.as_ref().is_some_and(|it| it.replica.state == ReplicaState::Finalized) {
+                unmarked.push(own.clone());
+            }
+            found.is_some() || may_report(&state, &own.datanode, now)
+        });
+        if unmarked.is_empty() && state.leadership.iter().all(|it| it.ended_marks.is_empty()) {
             return Ok(());
         }
+        drop(state);
         let mut state = datanodes.state.write();
-        let may_report = |own: &Datanode| !own.is_reported || own.is_stale(now);
-        for own in std::mem::take(&mut self.awaited) {
-            if state.mark(&own.datanode, &own.block, ReplicaState::Damaged, now).is_some() {
-                state.reread(own);
-            } else if state.datanodes.get(&own.datanode).is_none_or(may_report) {
-                self.awaited.push(own);
-            }
+        let ended = state.leadership.as_mut().map(|it| std::mem::take(&mut it.ended_marks));
+        let lasts = |own: &DamagedReplica| {
+            !ended.iter().flatten().any(|(id, uuid)| *id == own.block.id && *uuid == own.datanode)
+        };
+        self.kept.retain(lasts);
+        for own in unmarked.into_iter().filter(lasts) {
+            state.mark(&own.datanode, &own.block, ReplicaState::Damaged, now);
+            state.reread(own);
         }
         Ok(())
     }
@@ -56,11 +78,10 @@ impl Marks {
     fn present(
         &self,
         datanodes: &Datanodes,
-        stored: &[DamagedReplica],
         Findings { corrupt, missing, .. }: &Findings,
         now: Instant,
     ) -> Vec<DamagedReplica> {
-        let mut ids = BTreeSet::from_iter(stored.iter().map(|own| row_id(own.block.id)));
+        let mut ids = BTreeSet::new();
         ids.extend(corrupt.from(0).filter(|id| missing.contains(*id)).take(MAX_RECORDED));
         ids.extend(corrupt.from(0).take(MAX_RECORDED));
         let state = datanodes.state.read();
@@ -70,19 +91,24 @@ impl Marks {
                 block: block(&own.replica),
                 datanode: state.uuid(&own).into(),
             });
-        let mut all = Vec::from_iter(marked.chain(self.awaited.iter().cloned()));
+        let mut all = Vec::from_iter(marked.chain(self.kept.iter().cloned()));
+        let by_place = |a: &DamagedReplica, b: &DamagedReplica| {
+            (a.block.id, &a.datanode).cmp(&(b.block.id, &b.datanode))
+        };
+        all.sort_by(by_place);
+        all.dedup_by(|a, b| by_place(a, b).is_eq());
         all.sort_by_cached_key(|own| {
             let is_live = state.datanodes.get(&own.datanode).is_some_and(|it| it.is_live(now));
             (!missing.contains(row_id(own.block.id)), !is_live)
         });
         all.truncate(MAX_RECORDED);
-        all.sort_by(|a, b| (a.block.id, &a.datanode).cmp(&(b.block.id, &b.datanode)));
+        all.sort_by(by_place);
         all
     }
 
     /// Proposes the present marks if the row differs, and asks for a read of the doubtful ones.
     pub fn record<R: Rows + ?Sized>(
-        &self,
+        &mut self,
         datanodes: &Datanodes,
         view: &View<'_, R>,
         findings: &Findings,
@@ -92,12 +118,11 @@ impl Marks {
             return Ok(None);
         }
         let stored = view.damaged_replicas()?;
-        let all = self.present(datanodes, &stored, findings, now);
-        if all == stored {
+        self.kept = self.present(datanodes, findings, now);
+        if self.kept == stored {
             return Ok(None);
         }
-        let added = Vec::from_iter(all.iter().filter(|own| !stored.contains(own)));
-        let removed = Vec::from_iter(stored.iter().filter(|own| !all.contains(own)));
+        let added = Vec::from_iter(self.kept.iter().filter(|own| !stored.contains(own)));
         let mut state = datanodes.state.write();
         for own in added {
             // Another leader may have found it intact since this server got the report.
@@ -105,13 +130,6 @@ impl Marks {
                 state.reread(own.clone());
             }
         }
-        for own in removed {
-            // If its former disk reports first, a replica that has moved looks like a new copy.
-            let found = state.finished_replica(&own.datanode, &own.block, now);
-            if found.is_some_and(|it| it.replica.state == ReplicaState::Finalized) {
-                state.reread(own.clone());
-            }
-        }
-        Ok(Some(BlockOp::SetDamaged(all)))
+        Ok(Some(BlockOp::SetDamaged(self.kept.clone())))
     }
 }

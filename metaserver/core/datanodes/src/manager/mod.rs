@@ -229,7 +229,7 @@ impl Manager {
             return Ok(Outcome::default());
         };
         self.ledger.inherit(&self.datanodes, view, now)?;
-        self.marks.inherit(&self.datanodes, view, now)?;
+        self.marks.restore(&self.datanodes, view, now)?;
         let jumps = view.jumps()?;
         // Most of these were only newer than the view of the last step.
         let overtaken = |id: &u64, stamp: &mut u64| !rules::is_future(&pool, &jumps, *id, *stamp);

@@ -59,7 +59,11 @@ impl Datanodes {
 
     /// Records that all bytes of a replica match their checksums.
     pub fn mark_intact(&self, uuid: &str, block: &Block, now: Instant) {
-        self.state.write().mark(uuid, block, Finalized, now);
+        let mut state = self.state.write();
+        state.mark(uuid, block, Finalized, now);
+        if let Some(leadership) = &mut state.leadership {
+            leadership.ended_marks.push((block.id, uuid.into()));
+        }
     }
 
     /// Queues a replica again whose read has failed.

@@ -275,7 +275,7 @@ impl Datanodes {
         }
         datanode.came_with_replicas |=
             !datanode.is_known && (datanode.highest.block > 0 || datanode.hdfs_group_stamp > 0);
-        (datanode.is_reported, datanode.is_known) = (true, true);
+        (datanode.is_reported, datanode.is_reporting, datanode.is_known) = (true, false, true);
         datanode.last_report = Some(datanode.last_seen);
         let orders = &mut datanode.orders;
         if orders.verifying_lease == Some(lease) {

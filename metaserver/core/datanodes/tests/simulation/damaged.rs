@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use metafs_datanodes::ReplicaEvent;
 use metafs_namespace::Format;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::BlockOp;
 
-use crate::cluster::{Cluster, DEAD_AFTER};
+use crate::cluster::{Cluster, DEAD_AFTER, Server};
 use crate::datanode::Datanode;
 use crate::groups::model::with_group;
 
@@ -104,14 +105,66 @@ fn a_leader_that_returns_reads_a_replica_that_another_one_has_found_intact() {
 }
 
 #[test]
-fn a_damaged_replica_is_read_when_it_appears_on_another_disk_after_the_former_has_reported() {
+fn a_damaged_replica_keeps_its_mark_on_another_disk_whose_former_one_reports_first() {
+    #[derive(Debug, PartialEq)]
+    enum Between {
+        Nothing,
+        Ticks,
+        Failover,
+    }
+    let tick = |cluster: &mut Cluster| {
+        cluster.now += Duration::from_secs(1);
+        cluster.step(cluster.leader);
+    };
+    for between in [Between::Nothing, Between::Ticks, Between::Failover] {
+        let (mut cluster, id) = with_ruined_block();
+        let Datanode { uuid, kind, disk, .. } = &cluster.datanodes[0];
+        let (uuid, kind, replica) = (uuid.clone(), *kind, disk[&id]);
+        for Server { known, .. } in &cluster.servers {
+            known.full_report(&uuid, &uuid, kind, std::iter::empty()).unwrap();
+        }
+        if between == Between::Failover {
+            tick(&mut cluster);
+            cluster.elect(cluster.leader + 1);
+        }
+        if between != Between::Nothing {
+            (0..2).for_each(|_| tick(&mut cluster));
+        }
+        for Server { known, .. } in &cluster.servers {
+            known.full_report(&uuid, "other", kind, std::iter::once(Ok(replica))).unwrap();
+            known.finish_report(&uuid, 0);
+        }
+        // No read ends, so the next leader needs the mark too.
+        for _ in 0..2 {
+            tick(&mut cluster);
+            let status = cluster.status();
+            assert_eq!((status.missing, status.corrupt), (1, 1), "{between:?}");
+            assert_eq!(cluster.known().next_to_reread(cluster.now).unwrap().0.id, id);
+            cluster.elect((cluster.leader + 1) % cluster.servers.len());
+        }
+    }
+}
+
+#[test]
+fn a_new_copy_gets_no_mark_of_a_deleted_replica() {
     let (mut cluster, id) = with_ruined_block();
     let Datanode { uuid, kind, disk, .. } = &cluster.datanodes[0];
-    cluster.known().full_report(uuid, uuid, *kind, std::iter::empty()).unwrap();
-    cluster.known().full_report(uuid, "other", *kind, std::iter::once(Ok(disk[&id]))).unwrap();
-    cluster.now += Duration::from_secs(1);
-    cluster.step(cluster.leader);
-    assert_eq!(cluster.known().next_to_reread(cluster.now).unwrap().0.id, id);
+    for event in [ReplicaEvent::Deleted, ReplicaEvent::Received] {
+        cluster.known().incremental_report(uuid, uuid, *kind, &[(disk[&id], event)]).unwrap();
+    }
+    cluster.run(3);
+    assert_eq!((cluster.status().missing, cluster.status().corrupt), (0, 0));
+    assert_eq!(cluster.view().damaged_replicas().unwrap(), []);
+}
+
+#[test]
+fn the_mark_of_a_replica_ends_when_the_whole_report_lacks_it() {
+    let (mut cluster, _) = with_ruined_block();
+    cluster.datanodes[0].kill();
+    cluster.datanodes[0].disk.clear();
+    cluster.datanodes[0].is_down = false;
+    cluster.run(15);
+    assert_eq!(cluster.view().damaged_replicas().unwrap(), []);
 }
 
 #[test]
@@ -121,6 +174,7 @@ fn a_damaged_replica_stays_missing_when_its_datanode_reports_it_as_new() {
     cluster.datanodes[0].store(replica);
     cluster.run(3);
     assert_eq!(cluster.status().missing, 1);
+    assert!(cluster.known().next_to_reread(cluster.now).is_none());
     cluster.elect(cluster.leader + 1);
     cluster.run(3);
     assert_eq!(cluster.status().missing, 1);
