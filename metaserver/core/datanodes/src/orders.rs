@@ -51,6 +51,8 @@ pub(crate) struct Leadership {
     pub newly_given_up: Vec<GivenUp>,
     /// The blocks with a replica that this leader has marked as damaged or intact.
     pub marked: BlockSet,
+    /// The recorded marks at the manager's last step. A full report lists these replicas as intact.
+    pub recorded_marks: Vec<DamagedReplica>,
     /// The damaged replicas that were deleted or found intact since the manager's last step: the id
     /// of the block, and the UUID of the DataNode.
     pub ended_marks: Vec<(u64, String)>,

@@ -526,6 +526,7 @@ impl State {
         let changed = Self::changed_since(&self.reports, report)?;
         let siblings = self.siblings(report.storage);
         let uuid = self.numbers.storage(report.storage).map(|id| &id.datanode);
+        let marks = uuid.map(|uuid| self.recorded_marks(uuid)).unwrap_or_default();
         if let Some(datanode) = uuid.and_then(|uuid| self.datanodes.get_mut(uuid)) {
             datanode.highest = datanode.highest.max(rules::highest(replicas));
             datanode.hdfs_group_stamp =
@@ -540,12 +541,19 @@ impl State {
             }
         }
         for replica in replicas.iter().filter(|replica| !changed.contains(&replica.block)) {
-            let place = (report.storage, &siblings[..]);
+            let mark = marks.iter().find(|own| {
+                replica.state == ReplicaState::Finalized && own.block == block(replica)
+            });
+            let state = mark.map_or(replica.state, |_| ReplicaState::Damaged);
+            let (replica, place) =
+                (&Replica { state, ..*replica }, (report.storage, &siblings[..]));
             if !record(&mut self.replicas, &self.leftovers, replica, place, true) {
                 continue;
             }
             self.leftovers.add(report.storage, replica.block);
             if let Some(leadership) = &mut self.leadership {
+                let unread = mark.filter(|own| !leadership.to_reread.contains(own));
+                leadership.to_reread.extend(unread.cloned());
                 // Such a replica starts safe mode, which must not wait behind the other ones.
                 if rules::is_jumped_over(&leadership.jumps, replica.block, replica.generation_stamp)
                 {

@@ -10,6 +10,7 @@ use metafs_namespace::{Rows, RowsError, View};
 use metafs_types::striping::row_id;
 
 use super::Findings;
+use crate::orders::Leadership;
 use crate::state::{State, block};
 use crate::{Datanodes, ReplicaState};
 
@@ -57,7 +58,9 @@ impl Marks {
             }
             found.is_some() || may_report(&state, &own.datanode, now)
         });
-        if unmarked.is_empty() && state.leadership.iter().all(|it| it.ended_marks.is_empty()) {
+        let is_current =
+            |it: &Leadership| it.ended_marks.is_empty() && it.recorded_marks == self.kept;
+        if unmarked.is_empty() && state.leadership.iter().all(is_current) {
             return Ok(());
         }
         drop(state);
@@ -67,6 +70,7 @@ impl Marks {
             !ended.iter().flatten().any(|(id, uuid)| *id == own.block.id && *uuid == own.datanode)
         };
         self.kept.retain(lasts);
+        state.leadership.iter_mut().for_each(|it| it.recorded_marks.clone_from(&self.kept));
         for own in unmarked.into_iter().filter(lasts) {
             state.mark(&own.datanode, &own.block, ReplicaState::Damaged, now);
             state.reread(own);

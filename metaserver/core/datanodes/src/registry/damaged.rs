@@ -40,6 +40,14 @@ impl State {
         Some(replica.state)
     }
 
+    /// Returns the recorded marks of a DataNode that have not ended.
+    pub fn recorded_marks(&self, uuid: &str) -> Vec<DamagedReplica> {
+        let Some(leadership) = &self.leadership else { return Vec::new() };
+        let has_ended = |id| leadership.ended_marks.iter().any(|it| it.0 == id && it.1 == uuid);
+        let all = leadership.recorded_marks.iter();
+        all.filter(|own| own.datanode == uuid && !has_ended(own.block.id)).cloned().collect()
+    }
+
     /// Queues a replica for [`Datanodes::next_to_reread`].
     pub fn reread(&mut self, replica: DamagedReplica) {
         if let Some(leadership) = &mut self.leadership

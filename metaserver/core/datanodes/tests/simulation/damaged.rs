@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use metafs_datanodes::ReplicaEvent;
+use metafs_datanodes::{Replica, ReplicaEvent};
 use metafs_namespace::Format;
 use metafs_namespace::blocks::Block;
 use metafs_namespace::command::BlockOp;
@@ -134,6 +134,9 @@ fn a_damaged_replica_keeps_its_mark_on_another_disk_whose_former_one_reports_fir
             known.full_report(&uuid, "other", kind, std::iter::once(Ok(replica))).unwrap();
             known.finish_report(&uuid, 0);
         }
+        let Replica { generation_stamp, length, .. } = replica;
+        let block = Block { id, generation_stamp, length };
+        assert!(!cluster.known().mark_damaged(&uuid, &block, cluster.now), "{between:?}");
         // No read ends, so the next leader needs the mark too.
         for _ in 0..2 {
             tick(&mut cluster);
