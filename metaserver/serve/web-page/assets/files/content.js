@@ -94,8 +94,8 @@ function blockRow(block) {
   if (readFromStore) links.push(badge("notice", "Read from the store"));
   else if (backedUp) links.push(badge("plain", "Backed up"));
   const none = awaited ? badge("plain", "Not reported yet") : badge("critical", "Missing");
-  const indices = new Set(replicas.map((replica) => replica.index)).size;
-  if (indices > 0 && indices < (block.needed ?? 1) && !readFromStore) links.push(none);
+  const good = new Set(replicas.filter(({ corrupt }) => !corrupt).map(({ index }) => index)).size;
+  if (replicas.length > 0 && good < (block.needed ?? 1) && !readFromStore) links.push(none);
   const places = links.length > 0 ? div("replicas name", links) : none;
   return [name, bytes(offset), open ? badge("notice", "open") : bytes(size), places];
 }

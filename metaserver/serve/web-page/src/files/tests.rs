@@ -1,13 +1,24 @@
 use metafs_frontend::Backend as _;
 use metafs_memory_backend::MemoryBackend;
 use metafs_namespace::command::{CreateOptions, IfExists, QuotaChange};
-use metafs_namespace::{Failure, Format, Mutation, Op, Settings};
+use metafs_namespace::{Failure, Format, Mutation, Op, Reply, Settings};
 
 use super::findings::{self, Found};
 use super::listing::{self, Query, Row, Sort};
 use super::reader::Scope;
 
-pub(crate) struct Tree(MemoryBackend);
+pub(crate) struct Tree(pub MemoryBackend);
+
+pub(crate) fn options() -> CreateOptions {
+    CreateOptions {
+        permission: 0o644,
+        unmasked: None,
+        if_exists: IfExists::Fail,
+        create_parent: true,
+        replication: 1,
+        block_size: 1 << 27,
+    }
+}
 
 impl Tree {
     pub fn new() -> Self {
@@ -19,23 +30,15 @@ impl Tree {
         Self(backend)
     }
 
-    pub fn change(&self, mutation: Mutation) {
-        self.0.apply(Op::Client(Settings::default().caller("hdfs"), mutation)).unwrap();
+    pub fn change(&self, mutation: Mutation) -> Reply {
+        self.0.apply(Op::Client(Settings::default().caller("hdfs"), mutation)).unwrap()
     }
 
     /// File `n` has `n % 7` bytes.
     pub fn fill(&self, directory: &str, files: usize) {
         for n in 0..files {
-            let options = CreateOptions {
-                permission: 0o644,
-                unmasked: None,
-                if_exists: IfExists::Fail,
-                create_parent: true,
-                replication: 1,
-                block_size: 1 << 27,
-            };
             let (path, content) = (format!("{directory}/F{n:03}"), vec![0; n % 7].into());
-            self.change(Mutation::PutFile { path, options, content });
+            self.change(Mutation::PutFile { path, options: options(), content });
         }
     }
 

@@ -123,7 +123,7 @@ impl Answer {
         let mut rest = Box::pin(parts(body).fuse());
         let first = rest.next().await.transpose().map_err(|_| {
             let message = format!(
-                "{} has sent none of the file. A block may be missing or corrupt, which `hdfs fsck` \
+                "{} has sent none of the file. A block may be missing or corrupt, which hdfs fsck \
                  shows.",
                 self.upstream.address
             );
