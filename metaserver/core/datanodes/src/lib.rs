@@ -37,6 +37,7 @@ mod lock;
 mod lookup;
 pub mod losses;
 mod manager;
+mod marks;
 mod open_group;
 mod orders;
 pub mod placement;

@@ -51,11 +51,8 @@ pub(crate) struct Leadership {
     pub newly_given_up: Vec<GivenUp>,
     /// The blocks with a replica that this leader has marked as damaged or intact.
     pub marked: BlockSet,
-    /// The recorded marks at the manager's last step. A full report lists these replicas as intact.
-    pub recorded_marks: Vec<DamagedReplica>,
-    /// The damaged replicas that were deleted or found intact since the manager's last step: the id
-    /// of the block, and the UUID of the DataNode.
-    pub ended_marks: Vec<(u64, String)>,
+    /// The manager has inherited the recorded marks. From then on, it decides about them.
+    pub decides_marks: bool,
     /// See [`crate::Datanodes::next_to_reread`].
     pub to_reread: Vec<DamagedReplica>,
     pub board: JobBoard,
@@ -83,6 +80,15 @@ pub(crate) struct Leadership {
     /// Valid only with a status.
     pub redundancy: Redundancy,
     pub move_counts: crate::MoveCounts,
+}
+
+impl Leadership {
+    /// Queues a replica for [`crate::Datanodes::next_to_reread`].
+    pub fn reread(&mut self, replica: &DamagedReplica) {
+        if !self.to_reread.contains(replica) {
+            self.to_reread.push(replica.clone());
+        }
+    }
 }
 
 /// The orders for one DataNode.

@@ -6,6 +6,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 
+use metafs_namespace::blocks::damaged::DamagedReplica;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::settings::{DatanodeSettings, HostList};
 use metafs_types::striping::InternalId;
@@ -16,6 +17,7 @@ use crate::datanode::{Datanode, STALE_AFTER};
 use crate::fleet::{Fleet, Index};
 use crate::leases::ReportLeases;
 use crate::leftovers::{Inventory, Leftovers, Sweep};
+use crate::marks::Marks;
 use crate::orders::{Leadership, Orders};
 use crate::replicas::{ReplicaMap, StorageNumber};
 use crate::report::ReportError;
@@ -101,6 +103,7 @@ pub(crate) struct State {
     pub replicas: ReplicaMap,
     /// [`Self::storage`] and [`Self::replicas_of`] hide them.
     pub leftovers: Leftovers,
+    pub marks: Marks,
     pub leases: ReportLeases,
     /// The blocks that this leader has added, until a DataNode reports a finalized replica.
     /// Only its row says how many indices a group needs, so the manager confirms groups.
@@ -140,6 +143,7 @@ impl State {
             numbers: StorageNumbers::default(),
             replicas: ReplicaMap::default(),
             leftovers: Leftovers::default(),
+            marks: Marks::default(),
             leases: ReportLeases::default(),
             unconfirmed: BlockSet::default(),
             first_added: BlockSet::default(),
@@ -152,6 +156,7 @@ impl State {
     /// Starts or ends a term as the leader. All earlier orders about blocks end.
     pub fn set_term(&mut self, term: Option<u64>) {
         self.leadership = term.map(|term| Leadership { term, ..Leadership::default() });
+        self.marks.keep(self.marks.recorded.clone());
         self.unconfirmed = BlockSet::default();
         self.reservations = Reservations::default();
         for datanode in self.datanodes.values_mut() {
@@ -428,8 +433,7 @@ impl State {
         let mut changed = self.reports.get_mut(&storage).map(|(_, changed)| changed);
         for (replica, event) in events {
             let id = replica.block;
-            let known = self.replicas.replicas(id).find(|(other, _)| *other == storage);
-            let is_known = known.is_some();
+            let is_known = self.replicas.replicas(id).any(|(other, _)| other == storage);
             if *event == ReplicaEvent::Received {
                 self.reservations.release(id, datanode.index);
                 if InternalId::of(id).is_none() {
@@ -440,11 +444,7 @@ impl State {
             }
             match event {
                 ReplicaEvent::Deleted if is_known => {
-                    if let Some(leadership) = &mut self.leadership
-                        && known.is_some_and(|(_, own)| own.state == ReplicaState::Damaged)
-                    {
-                        leadership.ended_marks.push((id, uuid.into()));
-                    }
+                    self.marks.end(uuid, id);
                     self.replicas.remove(id, storage);
                     datanode.moved.remove(id);
                     datanode.orders.deletions.remove(&id);
@@ -452,8 +452,13 @@ impl State {
                 ReplicaEvent::Received | ReplicaEvent::Receiving if is_known || room.is_ok() => {
                     // A former leader may have missed the deletion of a replica that it has marked.
                     let keeps_mark = self.leadership.is_some();
-                    let place = (storage, &siblings[..]);
-                    record(&mut self.replicas, &self.leftovers, replica, place, keeps_mark);
+                    let (place, mark) = ((storage, &siblings[..]), self.marks.find(uuid, replica));
+                    let replica = &marked(replica, mark);
+                    if record(&mut self.replicas, &self.leftovers, replica, place, keeps_mark)
+                        && let Some((leadership, mark)) = self.leadership.as_mut().zip(mark)
+                    {
+                        leadership.reread(mark);
+                    }
                     self.leftovers.add(storage, id);
                     if !datanode.orders.is_deleting(replica) {
                         datanode.orders.deletions.remove(&id);
@@ -526,7 +531,6 @@ impl State {
         let changed = Self::changed_since(&self.reports, report)?;
         let siblings = self.siblings(report.storage);
         let uuid = self.numbers.storage(report.storage).map(|id| &id.datanode);
-        let marks = uuid.map(|uuid| self.recorded_marks(uuid)).unwrap_or_default();
         if let Some(datanode) = uuid.and_then(|uuid| self.datanodes.get_mut(uuid)) {
             datanode.highest = datanode.highest.max(rules::highest(replicas));
             datanode.hdfs_group_stamp =
@@ -541,19 +545,14 @@ impl State {
             }
         }
         for replica in replicas.iter().filter(|replica| !changed.contains(&replica.block)) {
-            let mark = marks.iter().find(|own| {
-                replica.state == ReplicaState::Finalized && own.block == block(replica)
-            });
-            let state = mark.map_or(replica.state, |_| ReplicaState::Damaged);
-            let (replica, place) =
-                (&Replica { state, ..*replica }, (report.storage, &siblings[..]));
+            let mark = uuid.and_then(|uuid| self.marks.find(uuid, replica));
+            let (replica, place) = (&marked(replica, mark), (report.storage, &siblings[..]));
             if !record(&mut self.replicas, &self.leftovers, replica, place, true) {
                 continue;
             }
             self.leftovers.add(report.storage, replica.block);
             if let Some(leadership) = &mut self.leadership {
-                let unread = mark.filter(|own| !leadership.to_reread.contains(own));
-                leadership.to_reread.extend(unread.cloned());
+                mark.into_iter().for_each(|own| leadership.reread(own));
                 // Such a replica starts safe mode, which must not wait behind the other ones.
                 if rules::is_jumped_over(&leadership.jumps, replica.block, replica.generation_stamp)
                 {
@@ -631,6 +630,11 @@ impl State {
         let count = |at| self.replicas.count(at).saturating_sub(self.leftovers.hidden(at));
         datanode.numbers().map(count).sum()
     }
+}
+
+/// Returns a reported replica as it is recorded.
+fn marked(replica: &Replica, mark: Option<&DamagedReplica>) -> Replica {
+    Replica { state: mark.map_or(replica.state, |_| ReplicaState::Damaged), ..*replica }
 }
 
 /// Adds a replica in place of any other one of its DataNode. Returns false if nothing has changed.

@@ -1,7 +1,7 @@
 //! Runs the [`Manager`] of blocks while this server leads.
 //!
-//! On every member, this task also passes the replicated settings on to the DataNodes' registry,
-//! and sweeps it.
+//! On every member, this task also passes the replicated settings and marks on to the DataNodes'
+//! registry, and sweeps it.
 
 use std::panic::resume_unwind;
 use std::sync::Arc;
@@ -84,7 +84,7 @@ fn update_registry(server: &ServerState, node: &Replica) -> Result<(), RowsError
     server.datanodes().set_inherited_stamp(node.view(|view| view.eras())??.inherited_stamp());
     server.datanodes().set_flushed_through(node.view(|view| view.flushed_through())??);
     server.datanodes().forget_replaced(Instant::now());
-    Ok(())
+    server.datanodes().follow_marks(|| node.view(|view| view.damaged_replicas())?, Instant::now())
 }
 
 /// Call it before the changes of blocks are taken.

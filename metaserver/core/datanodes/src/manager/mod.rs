@@ -46,7 +46,6 @@ use crate::rules::groups::Spread;
 use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, block_scan, rules};
 use census::{Census, Sieve};
 use copies::Copies;
-use damaged::Marks;
 use first_reports::FirstReports;
 use forecast::Forecast;
 use given_up::Ledger;
@@ -131,7 +130,6 @@ pub struct Manager {
     copies: Copies,
     first_reports: FirstReports,
     ledger: Ledger,
-    marks: Marks,
     recoveries: Recoveries,
     removals: Removals,
     reserves: Reserves,
@@ -192,7 +190,6 @@ impl Manager {
             copies: Copies::new(term),
             first_reports: FirstReports::default(),
             ledger: Ledger::default(),
-            marks: Marks::default(),
             recoveries: Recoveries::default(),
             removals: Removals::default(),
             reserves: Reserves::default(),
@@ -229,7 +226,7 @@ impl Manager {
             return Ok(Outcome::default());
         };
         self.ledger.inherit(&self.datanodes, view, now)?;
-        self.marks.restore(&self.datanodes, view, now)?;
+        damaged::inherit(&self.datanodes, view, now)?;
         let jumps = view.jumps()?;
         // Most of these were only newer than the view of the last step.
         let overtaken = |id: &u64, stamp: &mut u64| !rules::is_future(&pool, &jumps, *id, *stamp);
@@ -311,7 +308,7 @@ impl Manager {
             proposals.extend(self.ledger.advance(&self.datanodes, view)?);
         }
         if !is_following && (is_tick || self.findings.missing.len() > missing_before) {
-            proposals.extend(self.marks.record(&self.datanodes, view, &self.findings, now)?);
+            proposals.extend(damaged::record(&self.datanodes, view, &self.findings, now)?);
         }
         Ok(Outcome { has_more: has_more || !proposals.is_empty(), proposals })
     }

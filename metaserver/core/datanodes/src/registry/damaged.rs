@@ -7,6 +7,7 @@ use metafs_namespace::blocks::damaged::DamagedReplica;
 
 use super::Datanodes;
 use crate::ReplicaState::{Damaged, Finalized};
+use crate::marks::{MAX_RECORDED, lacking};
 use crate::rules::Holder;
 use crate::state::{State, block};
 use crate::{Location, Replica, ReplicaState};
@@ -40,21 +41,23 @@ impl State {
         Some(replica.state)
     }
 
-    /// Returns the recorded marks of a DataNode that have not ended.
-    pub fn recorded_marks(&self, uuid: &str) -> Vec<DamagedReplica> {
-        let Some(leadership) = &self.leadership else { return Vec::new() };
-        let has_ended = |id| leadership.ended_marks.iter().any(|it| it.0 == id && it.1 == uuid);
-        let all = leadership.recorded_marks.iter();
-        all.filter(|own| own.datanode == uuid && !has_ended(own.block.id)).cloned().collect()
+    pub fn decides_marks(&self) -> bool {
+        self.leadership.as_ref().is_some_and(|own| own.decides_marks)
     }
 
-    /// Queues a replica for [`Datanodes::next_to_reread`].
-    pub fn reread(&mut self, replica: DamagedReplica) {
-        if let Some(leadership) = &mut self.leadership
-            && !leadership.to_reread.contains(&replica)
-        {
-            leadership.to_reread.push(replica);
+    /// Applies the marks that a leader has recorded, and removes those that it has ended.
+    pub fn follow_marks(&mut self, recorded: Vec<DamagedReplica>, now: Instant) {
+        // A full row also lacks the marks that more urgent ones have displaced.
+        if recorded.len() < MAX_RECORDED {
+            for own in lacking(std::mem::take(&mut self.marks).kept(), &recorded) {
+                self.mark(&own.datanode, &own.block, Finalized, now);
+            }
         }
+        for own in &recorded {
+            self.mark(&own.datanode, &own.block, Damaged, now);
+            self.marks.add(own.clone());
+        }
+        self.marks.recorded = recorded;
     }
 }
 
@@ -69,14 +72,40 @@ impl Datanodes {
     pub fn mark_intact(&self, uuid: &str, block: &Block, now: Instant) {
         let mut state = self.state.write();
         state.mark(uuid, block, Finalized, now);
-        if let Some(leadership) = &mut state.leadership {
-            leadership.ended_marks.push((block.id, uuid.into()));
+        state.marks.end(uuid, block.id);
+    }
+
+    /// Applies the marks that `read` finds in the namespace, unless this server's manager decides
+    /// about them. A new leader serves before its manager starts, so call it also before a verdict
+    /// on blocks.
+    ///
+    /// # Errors
+    /// Those of `read`.
+    pub fn follow_marks<E>(
+        &self,
+        read: impl Fn() -> Result<Vec<DamagedReplica>, E>,
+        now: Instant,
+    ) -> Result<(), E> {
+        let followed =
+            |state: &State| (!state.decides_marks()).then(|| state.marks.recorded.clone());
+        loop {
+            let Some(former) = followed(&self.state.read()) else { return Ok(()) };
+            let recorded = read()?;
+            if recorded == former {
+                return Ok(());
+            }
+            // Another caller may have applied a newer row meanwhile.
+            let mut state = self.state.write();
+            if followed(&state) == Some(former) {
+                state.follow_marks(recorded, now);
+                return Ok(());
+            }
         }
     }
 
     /// Queues a replica again whose read has failed.
     pub fn reread(&self, replica: DamagedReplica) {
-        self.state.write().reread(replica);
+        self.state.write().leadership.iter_mut().for_each(|own| own.reread(&replica));
     }
 
     /// Takes a replica of which it is uncertain whether it is damaged, and whose DataNode answers.

@@ -224,6 +224,7 @@ impl Cluster {
         };
         let view = View::new(rows).unwrap();
         known.configure(view.datanode_settings().unwrap());
+        known.follow_marks(|| view.damaged_replicas(), self.now).unwrap();
         known.forget_replaced(self.now);
         known.sweep();
         let Some(manager) = manager else { return };

@@ -1,10 +1,12 @@
-//! A new leader knows the replicas that clients have reported as damaged.
+//! A new leader and the other members know the replicas that clients have reported as damaged.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use metafs_datanodes::{Replica, ReplicaEvent};
 use metafs_namespace::Format;
 use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::damaged::DamagedReplica;
 use metafs_namespace::command::BlockOp;
 
 use crate::cluster::{Cluster, DEAD_AFTER, Server};
@@ -91,17 +93,94 @@ fn with_ruined_block() -> (Cluster, u64) {
     (cluster, id)
 }
 
+fn only_replica(cluster: &Cluster) -> (&str, Block) {
+    let Datanode { uuid, disk, .. } = &cluster.datanodes[0];
+    let Replica { block: id, generation_stamp, length, .. } = *disk.values().next().unwrap();
+    (uuid, Block { id, generation_stamp, length })
+}
+
+fn is_corrupt_at(cluster: &Cluster, server: usize) -> bool {
+    let (_, block) = only_replica(cluster);
+    cluster.servers[server].known.locations(&block, cluster.now)[0].is_corrupt
+}
+
 #[test]
-fn a_leader_that_returns_reads_a_replica_that_another_one_has_found_intact() {
+fn a_follower_marks_a_replica_until_the_leader_finds_it_intact() {
     let (mut cluster, _) = with_ruined_block();
-    for leader in [cluster.leader + 1, cluster.leader] {
-        cluster.elect(leader);
-        cluster.run(3);
-        let (block, _) = cluster.known().next_to_reread(cluster.now).unwrap();
-        cluster.known().mark_intact(&cluster.datanodes[0].uuid, &block, cluster.now);
-        cluster.run(3);
-        assert_eq!(cluster.view().damaged_replicas().unwrap(), []);
-    }
+    let follower = cluster.leader + 1;
+    assert!(is_corrupt_at(&cluster, follower));
+    let replica = *cluster.datanodes[0].disk.values().next().unwrap();
+    cluster.datanodes[0].store(replica);
+    cluster.run(3);
+    assert!(is_corrupt_at(&cluster, follower), "after another report");
+    let (uuid, block) = only_replica(&cluster);
+    cluster.known().mark_intact(uuid, &block, cluster.now);
+    cluster.run(3);
+    assert!(!is_corrupt_at(&cluster, follower));
+}
+
+#[test]
+fn a_follower_keeps_a_displaced_mark_until_the_row_has_room_for_it() {
+    let (cluster, _) = with_ruined_block();
+    let (follower, (uuid, block)) = (cluster.leader + 1, only_replica(&cluster));
+    let other = |n| {
+        let block = Block { id: block.id + n, ..block };
+        DamagedReplica { block, datanode: uuid.into() }
+    };
+    let full = || Ok::<_, ()>((1..=1024).map(other).collect());
+    let known = &cluster.servers[follower].known;
+    known.follow_marks(full, cluster.now).unwrap();
+    assert!(is_corrupt_at(&cluster, follower));
+    known.follow_marks(|| Ok::<_, ()>(vec![other(1)]), cluster.now).unwrap();
+    assert!(!is_corrupt_at(&cluster, follower));
+}
+
+#[test]
+fn a_row_that_was_read_before_the_applied_one_ends_no_mark() {
+    let (mut cluster, _) = with_ruined_block();
+    let (follower, row) = (cluster.leader + 1, cluster.view().damaged_replicas().unwrap());
+    let (uuid, block) = only_replica(&cluster);
+    cluster.known().mark_intact(uuid, &block, cluster.now);
+    cluster.run(3);
+    let (known, is_first) = (&cluster.servers[follower].known, Cell::new(true));
+    let newer = || Ok::<_, ()>(row.clone());
+    let overtaken = || match is_first.take() {
+        true => {
+            known.follow_marks(newer, cluster.now)?;
+            Ok(vec![DamagedReplica { block, datanode: "other".into() }])
+        }
+        false => newer(),
+    };
+    known.follow_marks(overtaken, cluster.now).unwrap();
+    assert!(is_corrupt_at(&cluster, follower));
+}
+
+#[test]
+fn a_leader_that_returns_drops_the_mark_of_a_replica_that_another_one_has_found_intact() {
+    let (mut cluster, _) = with_ruined_block();
+    let first = cluster.leader;
+    cluster.elect(first + 1);
+    cluster.run(3);
+    let (block, _) = cluster.known().next_to_reread(cluster.now).unwrap();
+    cluster.known().mark_intact(&cluster.datanodes[0].uuid, &block, cluster.now);
+    cluster.run(3);
+    cluster.elect(first);
+    cluster.run(3);
+    assert_eq!((cluster.status().missing, cluster.view().damaged_replicas().unwrap()), (0, vec![]));
+}
+
+#[test]
+fn a_new_leader_reads_a_replica_that_was_reported_only_to_it_as_a_follower() {
+    let mut cluster = Cluster::new(1);
+    cluster.write(1, &[0], false);
+    cluster.run(15);
+    let (follower, (uuid, block)) = (cluster.leader + 1, only_replica(&cluster));
+    assert!(cluster.servers[follower].known.mark_damaged(uuid, &block, cluster.now));
+    cluster.run(3);
+    cluster.elect(follower);
+    cluster.run(3);
+    assert_eq!(cluster.status().missing, 1);
+    assert_eq!(cluster.known().next_to_reread(cluster.now).unwrap().0, block);
 }
 
 #[test]
@@ -179,6 +258,18 @@ fn a_damaged_replica_stays_missing_when_its_datanode_reports_it_as_new() {
     assert_eq!(cluster.status().missing, 1);
     assert!(cluster.known().next_to_reread(cluster.now).is_none());
     cluster.elect(cluster.leader + 1);
+    cluster.run(3);
+    assert_eq!(cluster.status().missing, 1);
+}
+
+#[test]
+fn a_damaged_replica_is_not_healed_by_a_report_that_comes_before_the_mark_is_recorded() {
+    let mut cluster = Cluster::new(1);
+    let id = cluster.write(1, &[0], false);
+    cluster.run(15);
+    report(&cluster, 0);
+    let replica = cluster.datanodes[0].disk[&id];
+    cluster.datanodes[0].store(replica);
     cluster.run(3);
     assert_eq!(cluster.status().missing, 1);
 }

@@ -326,6 +326,7 @@ impl Fsck {
             return Ok(format!("Incorrect blockId format: {name}\n"));
         };
         let find = |view: &CommittedView<'_>| {
+            self.backend.datanodes().follow_marks(|| view.damaged_replicas(), Instant::now())?;
             let Some(stored) = view.block_by_id(id)? else { return Ok(None) };
             if let Some(path) = view.visible_path(stored.file)? {
                 return Ok(Some((path, stored)));

@@ -11,6 +11,7 @@ use metafs_datanodes::{
     Heartbeat, Registration, Replica, ReplicaEvent, ReplicaState, StorageKind, StorageReport,
 };
 use metafs_frontend::{Backend, Role};
+use metafs_namespace::blocks::damaged::DamagedReplica;
 use metafs_namespace::blocks::{Block, BlockPool, Target};
 use metafs_namespace::command::{BlockOp, CreateOptions, IfExists};
 use metafs_namespace::settings::ProxyUser;
@@ -238,6 +239,29 @@ fn a_block_is_corrupt_when_all_its_replicas_are() {
         assert_eq!(located()["isCorrupt"], is_corrupt);
         let json = server.get("/f?op=GETFILEBLOCKLOCATIONS").json();
         assert_eq!(json["BlockLocations"]["BlockLocation"][0]["corrupt"], is_corrupt);
+    }
+}
+
+#[test]
+fn fsck_knows_the_recorded_damage_before_the_block_manager_has_started() {
+    let reports = [
+        ("path=/", "CORRUPT blockpool", "is CORRUPT"),
+        ("listcorruptfileblocks=1", "blk_1073741825\t/f", "no more CORRUPT files"),
+        ("blockId=blk_1073741825", "No. of corrupted Replica: 1", ""),
+    ];
+    for (is_open, (query, part, end)) in
+        reports.into_iter().flat_map(|it| [(false, it), (true, it)])
+    {
+        let server = start_with_datanodes(&["a"]);
+        server.backend.apply(Op::RaiseFormat(Format::NEWEST)).unwrap();
+        write(&server, "/f", &[&["a"], &["a"]]);
+        if is_open {
+            mutate(&server, Mutation::Truncate { path: "/f".into(), length: BLOCK_SIZE + 5 });
+        }
+        let block = Block { id: (1 << 30) + 1, generation_stamp: 1001, length: BLOCK_SIZE };
+        let recorded = vec![DamagedReplica { block, datanode: "a".into() }];
+        server.backend.apply(Op::Blocks(BlockOp::SetDamaged(recorded))).unwrap();
+        fsck(&server, query, &[part], end);
     }
 }
 
