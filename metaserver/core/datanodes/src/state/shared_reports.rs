@@ -33,6 +33,7 @@ impl State {
             !changed.contains(&id)
                 && !self.unconfirmed.contains(id)
                 && !self.reservations.contains(id, datanode.index)
+                && self.marks.find(&datanode.registration.uuid, replica).is_none()
                 && leadership.is_none_or(|own| {
                     own.defers_through.is_some_and(|last| block_number(id) <= last)
                         && !rules::is_jumped_over(&own.jumps, id, replica.generation_stamp)

@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, DEAD_AFTER, Server};
 use crate::datanode::Datanode;
 use crate::groups::model::with_group;
 
-/// Reports the only replica of a DataNode to the leader, once.
+/// Reports the first replica of a DataNode to the leader, once.
 fn report(cluster: &Cluster, at: usize) {
     let datanode = &cluster.datanodes[at];
     let own = datanode.disk.values().next().unwrap();
@@ -93,14 +93,14 @@ fn with_ruined_block() -> (Cluster, u64) {
     (cluster, id)
 }
 
-fn only_replica(cluster: &Cluster) -> (&str, Block) {
+fn first_replica(cluster: &Cluster) -> (&str, Block) {
     let Datanode { uuid, disk, .. } = &cluster.datanodes[0];
     let Replica { block: id, generation_stamp, length, .. } = *disk.values().next().unwrap();
     (uuid, Block { id, generation_stamp, length })
 }
 
 fn is_corrupt_at(cluster: &Cluster, server: usize) -> bool {
-    let (_, block) = only_replica(cluster);
+    let (_, block) = first_replica(cluster);
     cluster.servers[server].known.locations(&block, cluster.now)[0].is_corrupt
 }
 
@@ -113,16 +113,31 @@ fn a_follower_marks_a_replica_until_the_leader_finds_it_intact() {
     cluster.datanodes[0].store(replica);
     cluster.run(3);
     assert!(is_corrupt_at(&cluster, follower), "after another report");
-    let (uuid, block) = only_replica(&cluster);
+    let (uuid, block) = first_replica(&cluster);
     cluster.known().mark_intact(uuid, &block, cluster.now);
     cluster.run(3);
     assert!(!is_corrupt_at(&cluster, follower));
 }
 
 #[test]
+fn restarted_members_mark_a_replica_that_is_not_the_newest_of_its_report() {
+    let mut cluster = Cluster::new(1);
+    (0..3).for_each(|_| _ = cluster.write(1, &[0], false));
+    cluster.run(15);
+    report(&cluster, 0);
+    cluster.run(3);
+    cluster.reset(cluster.rows.clone());
+    (0..cluster.servers.len()).for_each(|server| cluster.step(server));
+    cluster.run(15);
+    for server in 0..cluster.servers.len() {
+        assert!(is_corrupt_at(&cluster, server), "server {server}");
+    }
+}
+
+#[test]
 fn a_follower_keeps_a_displaced_mark_until_the_row_has_room_for_it() {
     let (cluster, _) = with_ruined_block();
-    let (follower, (uuid, block)) = (cluster.leader + 1, only_replica(&cluster));
+    let (follower, (uuid, block)) = (cluster.leader + 1, first_replica(&cluster));
     let other = |n| {
         let block = Block { id: block.id + n, ..block };
         DamagedReplica { block, datanode: uuid.into() }
@@ -139,7 +154,7 @@ fn a_follower_keeps_a_displaced_mark_until_the_row_has_room_for_it() {
 fn a_row_that_was_read_before_the_applied_one_ends_no_mark() {
     let (mut cluster, _) = with_ruined_block();
     let (follower, row) = (cluster.leader + 1, cluster.view().damaged_replicas().unwrap());
-    let (uuid, block) = only_replica(&cluster);
+    let (uuid, block) = first_replica(&cluster);
     cluster.known().mark_intact(uuid, &block, cluster.now);
     cluster.run(3);
     let (known, is_first) = (&cluster.servers[follower].known, Cell::new(true));
@@ -174,7 +189,7 @@ fn a_new_leader_reads_a_replica_that_was_reported_only_to_it_as_a_follower() {
     let mut cluster = Cluster::new(1);
     cluster.write(1, &[0], false);
     cluster.run(15);
-    let (follower, (uuid, block)) = (cluster.leader + 1, only_replica(&cluster));
+    let (follower, (uuid, block)) = (cluster.leader + 1, first_replica(&cluster));
     assert!(cluster.servers[follower].known.mark_damaged(uuid, &block, cluster.now));
     cluster.run(3);
     cluster.elect(follower);
