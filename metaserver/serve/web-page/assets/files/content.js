@@ -95,7 +95,7 @@ function blockRow(block) {
   else if (backedUp) links.push(badge("plain", "Backed up"));
   const none = awaited ? badge("plain", "Not reported yet") : badge("critical", "Missing");
   const good = new Set(replicas.filter(({ corrupt }) => !corrupt).map(({ index }) => index)).size;
-  if (replicas.length > 0 && good < (block.needed ?? 1) && !readFromStore) links.push(none);
+  if (replicas.length > 0 && good < (block.needed ?? 1) && !readFromStore) links.unshift(none);
   const places = links.length > 0 ? div("replicas name", links) : none;
   return [name, bytes(offset), open ? badge("notice", "open") : bytes(size), places];
 }
