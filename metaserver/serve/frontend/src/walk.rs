@@ -9,7 +9,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use metafs_datanodes::{BlockHealth, Datanodes};
+use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::inode::Inode;
 use metafs_namespace::path::MAX_PATH_DEPTH;
@@ -56,19 +56,17 @@ impl Entry {
         let is_appended_to = self.blocks.last().is_some_and(FileBlock::is_being_written);
         let recent = if self.status.under_construction { 2 } else { is_appended_to.into() };
         let (settled, recent) = self.blocks.split_at(self.blocks.len().saturating_sub(recent));
-        let health =
-            move |stored: &FileBlock| datanodes.health(stored, self.status.replication, now);
         let is_lost = move |stored: &&FileBlock| {
-            let BlockHealth { in_service, leaving, .. } = health(stored);
-            in_service + leaving < crate::needed_replicas(stored)
+            let health = datanodes.health(*stored, self.status.replication, now);
+            health.in_service + health.leaving < crate::needed_replicas(stored)
                 && !datanodes.is_in_store(stored)
                 && !stored.has_accepted_loss()
         };
         let settled = settled.iter().filter(is_lost);
-        let recent = recent.iter().filter(move |last| match datanodes.blocks_status() {
-            Some(_) => datanodes.is_recent_block_missing(last.block.id),
-            // Until the leader has checked all blocks, only known damage counts.
-            None => !last.is_being_written() && health(last).corrupt > 0 && is_lost(last),
+        // A new leader counts a block as missing only after it has checked all others too.
+        let recent = recent.iter().filter(move |last| {
+            datanodes.is_recent_block_missing(last.block.id)
+                || (!last.is_being_written() && is_lost(last) && !datanodes.is_finishing(last, now))
         });
         settled.chain(recent).map(|stored| stored.block)
     }

@@ -52,6 +52,16 @@ impl Datanodes {
         self.state.read().unconfirmed.contains(id)
     }
 
+    /// Whether the reports of a block that its writer has finished may still be on their way: this
+    /// leader has added it, or a live DataNode has its version from before an append.
+    pub fn is_finishing(&self, stored: &FileBlock, now: Instant) -> bool {
+        let (state, id) = (self.state.read(), stored.block.id);
+        let is_older = |own: &Holder, part: &Block| own.condition(part) == Condition::Outdated;
+        let may_update = |own: &Holder| own.standing.is_live && is_older(own, &stored.block);
+        !state.has_enough(stored.into(), |own, part| !is_older(own, part), now)
+            && (state.unconfirmed.contains(id) || state.row_holders(id, now).iter().any(may_update))
+    }
+
     /// Whether a block may have been reported before this server started, so that only a full
     /// report brings it.
     pub fn awaits_report_of(&self, stored: &FileBlock, now: Instant) -> bool {

@@ -8,6 +8,8 @@ use metafs_namespace::blocks::BlockChanges;
 
 use super::*;
 
+const FIRST_BLOCK: u64 = (1 << 30) + 1;
+
 fn rotate(server: &Server) {
     server.put("/f?op=RENAME&destination=/old").expect(200);
     server.create_file("/f", "other");
@@ -75,6 +77,7 @@ fn fsck_shows_the_blocks_of_an_open_file_that_the_leader_counts_as_missing() {
     let server = start_with_datanodes(&["a"]);
     write(&server, "/f", &[&[], &[]]);
     mutate(&server, Mutation::Truncate { path: "/f".into(), length: BLOCK_SIZE + 5 });
+    server.backend.datanodes().expect_block(FIRST_BLOCK, &[], 0);
     fsck(&server, "path=/", &[], "is HEALTHY");
     let (backend, now): (&dyn Backend, _) = (&*server.backend, Instant::now());
     let mut manager = Manager::new(server.backend.shared_datanodes(), 1, now);
@@ -88,4 +91,20 @@ fn fsck_shows_the_blocks_of_an_open_file_that_the_leader_counts_as_missing() {
     }
     fsck(&server, "listcorruptfileblocks=1", &["blk_1073741826\t/f"], "no more CORRUPT files");
     assert_eq!(backend.datanodes().blocks_status().unwrap().missing, 2);
+}
+
+#[test]
+fn fsck_shows_an_open_file_whose_finished_block_no_datanode_has_reported_to_a_new_leader() {
+    let server = start_with_datanodes(&["a"]);
+    write(&server, "/f", &[&[], &["a"]]);
+    mutate(&server, Mutation::Truncate { path: "/f".into(), length: BLOCK_SIZE + 5 });
+    fsck(&server, "path=/", &["MISSING 1 blocks"], "is CORRUPT");
+    fsck(&server, "listcorruptfileblocks=1", &["blk_1073741825\t/f"], "no more CORRUPT files");
+
+    // An append has given the block a new stamp, and its report is on the way.
+    let state = ReplicaState::Finalized;
+    let older = Replica { block: FIRST_BLOCK, generation_stamp: 1000, length: 1, state };
+    let events = [(older, ReplicaEvent::Received)];
+    server.backend.datanodes().incremental_report("a", "a", StorageKind::Disk, &events).unwrap();
+    fsck(&server, "path=/", &[], "is HEALTHY");
 }
