@@ -64,9 +64,10 @@ impl Entry {
         };
         let settled = settled.iter().filter(is_lost);
         // A new leader counts a block as missing only after it has checked all others too.
+        // The replicas are counted last, because a report may arrive between the tests.
         let recent = recent.iter().filter(move |last| {
             datanodes.is_recent_block_missing(last.block.id)
-                || (!last.is_being_written() && is_lost(last) && !datanodes.is_finishing(last, now))
+                || (!last.is_being_written() && !datanodes.is_finishing(last, now) && is_lost(last))
         });
         settled.chain(recent).map(|stored| stored.block)
     }
