@@ -17,7 +17,7 @@ use crate::types::{CommandBytes, Entry, LogId, Membership, Peer, StoredMembershi
 pub const VERSION: u8 = 1;
 
 /// Why bytes cannot be decoded.
-#[derive(Debug, thiserror::Error, PartialEq, Eq)]
+#[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
 pub enum CodecError {
     /// A newer version wrote them.
     #[error("format version {found}; this program knows up to {VERSION}")]

@@ -79,7 +79,7 @@ impl ConsensusMetrics {
         );
         raft.register(
             "apply_entries",
-            "Log entries in an applied batch",
+            "Log entries that were applied together",
             self.apply_entries.clone(),
         );
         raft.register(

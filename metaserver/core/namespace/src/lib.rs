@@ -82,6 +82,9 @@ pub mod xattr;
 pub mod zones;
 
 pub use batch::Batch;
+pub use batch::checksum::Checksums;
+pub use batch::ended::Ended;
+pub use batch::layer::{Layer, Layered};
 pub use caller::{CallId, Caller};
 pub use command::{Command, Mutation, Op};
 pub use error::{ErrorKind, Failure, FsError, RowsError};

@@ -6,7 +6,7 @@
 //!
 //! Each RocksDB batch adds one row. Its key is the last log index of the batch. Its value is a
 //! running total of bytes, followed by the changed keys. Because of the total, truncation reads
-//! only one row, however many it deletes; it must be fast, since it is part of applying a batch.
+//! only one row, however many it deletes; it must be fast, since the next write waits for it.
 //!
 //! Batches differ between replicas. A reader that asks for the changes after an index may therefore
 //! also get keys that changed a little earlier, which does no harm. It must also get the keys of
@@ -146,13 +146,13 @@ impl PendingKeys {
     }
 }
 
-/// Adds the `pending` keys to the RocksDB batch `write`, and returns the new extent.
+/// Adds the `pending` keys to the RocksDB batch `write`.
 pub(crate) fn update(
     db: &DB,
     write: &mut WriteBatch,
     extent: Option<Extent>,
     pending: &PendingKeys,
-) -> Result<Option<Extent>, RowsError> {
+) -> Result<(), RowsError> {
     let PendingKeys { span, ref keys, enabled, has_gap, backed_up_index } = *pending;
     let continued = if enabled && has_gap { None } else { extent };
     let Update { extent: mut new, clear, append } =
@@ -178,7 +178,7 @@ pub(crate) fn update(
             None => write.delete(EXTENT_KEY),
         }
     }
-    Ok(new)
+    Ok(())
 }
 
 /// Deletes the changes up to `uploaded`, which the backup has.

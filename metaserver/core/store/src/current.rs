@@ -10,31 +10,22 @@ use metafs_namespace::{Changes, Rows, RowsError, keys, read_settings, read_state
 use parking_lot::RwLockWriteGuard;
 use rocksdb::WriteBatch;
 
-use crate::change_log::{self, Extent, PendingKeys};
+use crate::change_log::PendingKeys;
 use crate::damage::Damage;
 use crate::database::{self, Database};
 use crate::event_log::EventLog;
-use crate::ingest::{self, Files};
+use crate::ingest::LoadLimits;
 use crate::name_filter::NameFilter;
 use crate::options;
 use crate::pending::Pending;
 use crate::reply_packs::ReplyPacks;
-use crate::rows::{SnapshotRows, Version, io_error, successor};
+use crate::rows::{SnapshotRows, Version, io_error};
+use crate::write::{Frozen, Write};
 
-/// Number of rows between two pauses.
+/// Number of rows after which waiting readers get the filter of names.
 const ROWS_PER_STEP: usize = 512;
 
-/// Bytes of loaded rows at which they are written.
-const MAX_LOADED_BYTES: usize = 6 << 20;
-
-/// After so many writes, a load has larger files. Otherwise a large one would soon lack room; see
-/// [`ingest::has_room`].
-const SMALL_LOADS: usize = 32;
-/// Limits of these larger files. The smallest rows reach this number in [`MAX_LOADED_BYTES`] too.
-const MAX_LARGE_BYTES: usize = 32 << 20;
-const MAX_LARGE_ROWS: usize = 400_000;
-
-/// Whether a batch is a part of a base backup or of an import that suits [`ingest`]: many small
+/// Whether a batch is a part of a base backup or of an import that suits [`crate::ingest`]: many small
 /// rows in order.
 fn is_sorted_load(changes: &Changes) -> bool {
     const MIN_ROWS: usize = 512;
@@ -62,13 +53,10 @@ pub(crate) struct Current {
     is_loading: bool,
     /// How often such rows were written.
     loads: usize,
-    written: Written,
-}
-
-/// What the database has.
-pub(crate) struct Written {
-    meta: SnapshotMeta,
-    change_log: Option<Extent>,
+    load_limits: LoadLimits,
+    /// The last entry and membership that were frozen, and the write of these changes.
+    frozen_meta: SnapshotMeta,
+    pub write: Write,
 }
 
 pub(crate) fn index(meta: &SnapshotMeta) -> u64 {
@@ -76,17 +64,22 @@ pub(crate) fn index(meta: &SnapshotMeta) -> u64 {
 }
 
 impl Current {
-    pub fn load(database: Database, damage: &Arc<Damage>) -> io::Result<Self> {
+    pub fn load(
+        database: Database,
+        damage: &Arc<Damage>,
+        load_limits: LoadLimits,
+    ) -> io::Result<Self> {
         let meta = database.meta()?;
-        Self::read(&Arc::new(database), damage, meta).map_err(|e| io_error(&e))
+        Self::read(&Arc::new(database), damage, meta, load_limits).map_err(|e| io_error(&e))
     }
 
     fn read(
         database: &Arc<Database>,
         damage: &Arc<Damage>,
         meta: SnapshotMeta,
+        load_limits: LoadLimits,
     ) -> Result<Self, RowsError> {
-        let rows = SnapshotRows::new(database.db(), damage, index(&meta));
+        let rows = SnapshotRows::new(database.db(), damage)?;
         let counters = read_state(&rows)?;
         if let Some(policies) = &counters.policies {
             policies.prepare(&rows);
@@ -98,7 +91,6 @@ impl Current {
             empty_from = u64::MAX;
             ControlFlow::Break(())
         })?;
-        let change_log = change_log::read_extent(database.db())?;
         let (replies, upgrade) = ReplyPacks::load(&rows)?;
         let mut pending = Pending::default();
         pending.add(upgrade.cleared, &upgrade.rows);
@@ -109,6 +101,8 @@ impl Current {
                 settings: read_settings(&rows)?,
                 counters,
                 pending,
+                frozen: None,
+                last_packs: replies.last_packs(),
                 replies: Arc::new(replies.into()),
                 names: Arc::new(NameFilter::new(empty_from).into()),
             },
@@ -117,7 +111,9 @@ impl Current {
             spare: None,
             is_loading: false,
             loads: 0,
-            written: Written { meta: meta.clone(), change_log },
+            load_limits,
+            frozen_meta: meta.clone(),
+            write: Write::none(),
             meta,
         })
     }
@@ -130,9 +126,11 @@ impl Current {
         last: LogId,
         membership: Option<StoredMembership>,
     ) -> Result<(), RowsError> {
+        self.drop_written();
         self.changed_keys.add(&changes, last.index)?;
         self.events.add(events);
         self.version.replies.write().pack(&mut changes)?;
+        self.version.last_packs = self.version.replies.read().last_packs();
         let mut names = self.version.names.write();
         for (number, row) in (1..).zip(changes.rows.iter().filter(|row| row.value.is_some())) {
             names.insert(row.key);
@@ -147,8 +145,7 @@ impl Current {
         self.is_loading = is_load
             && self.version.pending.all().cleared().next().is_none()
             && self.events.changes_no_rows()
-            && !changes.log_for_backup
-            && self.written.change_log.is_none();
+            && !changes.log_for_backup;
         if let Some(settings) = changes.settings {
             self.version.settings = Some(settings);
         }
@@ -165,74 +162,46 @@ impl Current {
     /// Whether the pending changes must be written before more are added.
     pub fn is_full(&self) -> bool {
         let pending = self.version.pending.all();
-        if self.is_loading && self.loads < SMALL_LOADS {
-            return pending.bytes() >= MAX_LOADED_BYTES;
-        } else if self.is_loading {
-            return pending.bytes() >= MAX_LARGE_BYTES || pending.rows() >= MAX_LARGE_ROWS;
+        if self.is_loading {
+            return self.load_limits.is_full(self.loads, &pending);
         }
         pending.is_full() || self.changed_keys.is_full() || self.events.is_full()
     }
 
-    /// Writes the pending changes to the database, atomically. `None`: there are none. Blocks.
+    /// Returns the pending changes to be written, and starts new ones. `None`: there are none.
     ///
-    /// Readers see the same rows before and after. Calls `pause` between short steps.
-    pub fn write(&self, pause: &dyn Fn()) -> io::Result<Option<Written>> {
-        let Written { meta: before, change_log } = &self.written;
+    /// The write of the former ones must have succeeded.
+    pub fn freeze(&mut self) -> io::Result<Option<Frozen>> {
+        self.drop_written();
+        let before = &self.frozen_meta;
         let Some(last) = self.meta.last_log_id.filter(|id| Some(*id) != before.last_log_id) else {
             return Ok(None);
         };
-        self.database.begin_write(last);
-        let pending = self.version.pending.all();
-        let (db, mut write) = (self.database.db(), WriteBatch::default());
+        let mut others = WriteBatch::default();
+        let garbage = self.events.freeze(&mut others).map_err(io::Error::other)?;
         let membership = Some(&self.meta.last_membership).filter(|m| **m != before.last_membership);
-        if self.is_loading && ingest::has_room(db) {
-            let mut meta = WriteBatch::default();
-            self.events.write(&mut meta).map_err(io::Error::other)?;
-            database::put_meta(&mut meta, last, membership)?;
-            match Files::write(db, pending.changes(), &meta, pause) {
-                Ok(files) => {
-                    let ingested = files.ingest(db).inspect_err(|e| self.damage.check_write(db, e));
-                    ingested.map_err(io::Error::other)?;
-                    return Ok(Some(Written { meta: self.meta.clone(), change_log: None }));
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "cannot write table files; using the memtable")
-                }
-            }
-        }
-        for prefix in pending.cleared() {
-            if let Some(end) = successor(prefix) {
-                write.delete_range(prefix, end.as_slice());
-            }
-        }
-        for (number, (key, value)) in pending.changes().enumerate() {
-            if number % ROWS_PER_STEP == 0 {
-                pause();
-            }
-            match value {
-                Some(value) => write.put(key, value),
-                None => write.delete(key),
-            }
-        }
-        let change_log = change_log::update(db, &mut write, *change_log, &self.changed_keys)
-            .inspect_err(|e| self.damage.check_read(db, e))
-            .map_err(io::Error::other)?;
-        self.events.write(&mut write).map_err(io::Error::other)?;
-        database::put_meta(&mut write, last, membership)?;
-        db.write_opt(write, &options::write())
-            .inspect_err(|e| self.damage.check_write(db, e))
-            .map_err(io::Error::other)?;
-        Ok(Some(Written { meta: self.meta.clone(), change_log }))
+        database::put_meta(&mut others, last, membership)?;
+        self.frozen_meta = self.meta.clone();
+        self.loads += usize::from(self.is_loading);
+        let empty = self.spare.take().map(Pending::emptied).unwrap_or_default();
+        let rows = std::mem::replace(&mut self.version.pending, empty);
+        self.version.frozen = Some(rows.clone());
+        Ok(Some(Frozen {
+            database: self.database.clone(),
+            damage: self.damage.clone(),
+            last,
+            rows,
+            changed_keys: std::mem::replace(&mut self.changed_keys, PendingKeys::after(last.index)),
+            others,
+            load: std::mem::take(&mut self.is_loading).then_some(self.load_limits),
+            garbage,
+        }))
     }
 
-    /// Drops the pending rows, which [`Current::write`] has written.
-    pub fn set_written(&mut self, written: Written) {
-        self.changed_keys = PendingKeys::after(index(&written.meta));
-        self.loads += usize::from(self.is_loading);
-        (self.written, self.is_loading) = (written, false);
-        let empty = self.spare.take().map(Pending::emptied).unwrap_or_default();
-        let former = std::mem::replace(&mut self.version.pending, empty);
-        self.spare = Some(former).filter(Pending::is_worth_keeping);
-        self.events.set_written();
+    /// Drops the frozen rows if the database has them, so that readers need not look into them.
+    fn drop_written(&mut self) {
+        if let Some(rows) = self.version.frozen.take_if(|_| self.write.has_succeeded()) {
+            self.spare = Some(rows).filter(Pending::is_worth_keeping);
+        }
     }
 }

@@ -23,7 +23,7 @@ use crate::damage;
 use crate::disk::off_worker;
 
 /// Key of the last applied log id.
-const APPLIED_KEY: [u8; 2] = [table::STORAGE, b'a'];
+pub const APPLIED_KEY: [u8; 2] = [table::STORAGE, b'a'];
 /// Key of the last applied membership.
 const MEMBERSHIP_KEY: [u8; 2] = [table::STORAGE, b'm'];
 
@@ -183,12 +183,16 @@ pub fn put_meta(
     Ok(())
 }
 
+/// Decodes the row of [`APPLIED_KEY`].
+pub fn decode_applied(row: Option<&[u8]>) -> io::Result<Option<LogId>> {
+    let code: Option<LogIdCode> =
+        row.map(|row| codec::decode("applied log id", row)).transpose()?;
+    Ok(code.map(LogId::from))
+}
+
 fn read_meta(db: &DB) -> io::Result<SnapshotMeta> {
     let row = |key: &[u8]| db.get(key).map_err(io::Error::other);
-    let applied: Option<LogIdCode> = match row(&APPLIED_KEY)? {
-        Some(bytes) => Some(codec::decode("applied log id", &bytes)?),
-        None => None,
-    };
+    let last_log_id = decode_applied(row(&APPLIED_KEY)?.as_deref())?;
     let membership = match row(&MEMBERSHIP_KEY)? {
         Some(bytes) => {
             let code: MembershipCode = codec::decode("membership", &bytes)?;
@@ -196,7 +200,7 @@ fn read_meta(db: &DB) -> io::Result<SnapshotMeta> {
         }
         None => StoredMembership::default(),
     };
-    Ok(SnapshotMeta { last_log_id: applied.map(LogId::from), last_membership: membership })
+    Ok(SnapshotMeta { last_log_id, last_membership: membership })
 }
 
 pub fn directory_name(number: u64) -> String {

@@ -10,12 +10,12 @@ use bytes::Bytes;
 use metafs_consensus::types::LogId;
 use metafs_namespace::RowsError;
 use metafs_namespace::keys::table;
+use metafs_namespace::rows::merge::Visitor;
 use rocksdb::{ErrorKind, ReadOptions, ReadTier, Snapshot};
 use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::damage::Damage;
 use crate::database::Database;
-use crate::pending::Visitor;
 use crate::rows::{scan, scan_options, storage_error};
 
 /// The number of consecutive deleted or replaced rows at which a scan may give up.
@@ -82,7 +82,7 @@ pub(crate) enum OnMiss {
 
 /// What keeps a reader from the changes of later batches.
 pub(crate) enum Isolation<'a> {
-    /// It keeps the database from changing.
+    /// It holds the writer's lock, so the database gets no later batch.
     Writer,
     Snapshot(Snapshot<'a>),
     /// Its reads fail once the database may have changes after this entry. That is rare, and a
@@ -134,8 +134,7 @@ impl<'a> StoredRows<'a> {
         }
     }
 
-    /// Whether later batches may be applied while it reads.
-    pub fn is_query(&self) -> bool {
+    fn is_query(&self) -> bool {
         !matches!(self.isolation, Isolation::Writer)
     }
 

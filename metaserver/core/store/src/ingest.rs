@@ -6,22 +6,65 @@
 //! RocksDB adds all files of a call atomically. One has the applied index, as has every earlier
 //! write, so RocksDB flushes those first. After a crash, the rows still match the applied index.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use metafs_namespace::rows::parallel::in_parallel;
+use parking_lot::Mutex;
 use rocksdb::{
     DB, Error, IngestExternalFileOptions, SstFileWriter, WriteBatch, WriteBatchIterator,
 };
 
-use crate::options::{self, MIN_OPEN_FILES};
+use crate::options::{self, CacheSizes};
+use crate::pending::PendingRows;
 
-/// Number of rows between two pauses.
-const ROWS_PER_STEP: usize = 512;
+/// Bytes of loaded rows at which they are written.
+const SMALL_BYTES: usize = 6 << 20;
 
-/// Whether more files may be added. They are smaller than those of compactions, and reads are slow
-/// if not all files can stay open.
-pub(crate) fn has_room(db: &DB) -> bool {
-    db.live_files().is_ok_and(|files| files.len() < MIN_OPEN_FILES as usize / 2)
+/// After so many writes, a load has larger files. Otherwise a large one would soon lack room.
+const SMALL_WRITES: usize = 32;
+
+/// Limits of these larger files. The smallest rows reach this number in [`SMALL_BYTES`] too.
+const LARGE_BYTES: usize = 32 << 20;
+const LARGE_ROWS: usize = 400_000;
+
+/// What a load may use of the machine.
+#[derive(Clone, Copy)]
+pub(crate) struct LoadLimits {
+    /// Large files that are written at the same time, each by a thread. Their rows and the next
+    /// ones take up to 200 MiB for each. That is the memory of the cache, which a load keeps empty.
+    threads: usize,
+    /// The files of a load are smaller than those of compactions, and reads are slow if not all
+    /// files can stay open.
+    max_files: usize,
 }
+
+impl LoadLimits {
+    pub fn new(sizes: CacheSizes) -> Self {
+        let half = |number: i32| (number.unsigned_abs() as usize / 2).max(1);
+        Self { threads: half(sizes.background_jobs), max_files: half(sizes.open_files) }
+    }
+
+    /// Whether `rows` must be written, after so many earlier `writes` of loads.
+    pub fn is_full(self, writes: usize, rows: &PendingRows) -> bool {
+        if writes < SMALL_WRITES {
+            return rows.bytes() >= SMALL_BYTES;
+        }
+        large_files(rows) >= self.threads
+    }
+
+    /// Whether more files may be added.
+    pub fn has_room(self, db: &DB) -> bool {
+        db.live_files().is_ok_and(|files| files.len() < self.max_files)
+    }
+}
+
+/// The number of large files that `rows` fill.
+fn large_files(rows: &PendingRows) -> usize {
+    (rows.bytes() / LARGE_BYTES).max(rows.rows() / LARGE_ROWS)
+}
+
+/// A key, and its value unless the row is deleted.
+type Row<'a> = (&'a [u8], Option<&'a [u8]>);
 
 /// The rows of a batch; `None`: deleted.
 #[derive(Default)]
@@ -41,56 +84,60 @@ impl WriteBatchIterator for BatchRows {
 pub(crate) struct Files(Vec<PathBuf>);
 
 impl Files {
-    /// Writes sorted `rows`, and then those of `meta`, whose tables come after theirs.
-    pub fn write<'r>(
-        db: &DB,
-        rows: impl Iterator<Item = (&'r [u8], Option<&'r [u8]>)>,
-        meta: &WriteBatch,
-        pause: &dyn Fn(),
-    ) -> Result<Self, Error> {
-        let (mut files, mut last) = (Self(Vec::new()), BatchRows::default());
-        files.add(db, rows, pause)?;
+    /// Writes `rows`, and then those of `meta`, whose tables come after theirs.
+    pub fn write(db: &DB, rows: &PendingRows, meta: &WriteBatch) -> Result<Self, Error> {
+        let mut last = BatchRows::default();
         meta.iterate(&mut last);
         last.0.sort();
-        files.add(db, last.0.iter().map(|(key, value)| (&key[..], value.as_deref())), pause)?;
-        Ok(files)
+        let last = Vec::from_iter(last.0.iter().map(|(key, value)| (&key[..], value.as_deref())));
+        Self::write_in_parts(db, &Vec::from_iter(rows.changes()), &last, large_files(rows).max(1))
     }
 
-    fn add<'r>(
-        &mut self,
+    fn write_in_parts(
         db: &DB,
-        rows: impl Iterator<Item = (&'r [u8], Option<&'r [u8]>)>,
-        pause: &dyn Fn(),
-    ) -> Result<(), Error> {
-        let (options, mut rows) = (options::verification(), rows.enumerate().peekable());
-        while let Some(table) = rows.peek().map(|(_, (key, _))| key.first()) {
-            let path = db.path().join(format!("ingest-{}", self.0.len()));
-            // After a crash, this may be a second link to a file of the database.
-            let _ = std::fs::remove_file(&path);
-            self.0.push(path.clone());
-            let mut file = SstFileWriter::create(&options);
-            file.open(path)?;
-            while let Some((number, (key, value))) = rows.next_if(|(_, row)| row.0.first() == table)
-            {
-                if number % ROWS_PER_STEP == 0 {
-                    pause();
-                }
-                match value {
-                    Some(value) => file.put(key, value)?,
-                    None => file.delete(key)?,
-                }
-            }
-            file.finish()?;
-        }
-        Ok(())
+        rows: &[Row<'_>],
+        last: &[Row<'_>],
+        threads: usize,
+    ) -> Result<Self, Error> {
+        let parts = rows.chunks(rows.len().div_ceil(threads).max(1)).chain([last]);
+        let contents =
+            Vec::from_iter(parts.flat_map(|part| part.chunk_by(|a, b| a.0.first() == b.0.first())));
+        let path = |number| db.path().join(format!("ingest-{number}"));
+        let files = Self((0..contents.len()).map(path).collect());
+        let jobs = Mutex::new(files.0.iter().zip(contents));
+        let work = |_| {
+            let next = || jobs.lock().next();
+            std::iter::from_fn(next).try_for_each(|(path, rows)| write_file(path, rows))
+        };
+        in_parallel("write-rows", 0..threads, work).into_iter().collect::<Result<(), _>>()?;
+        drop(jobs);
+        Ok(files)
     }
 
     /// Moves the files into the database, durably.
     pub fn ingest(self, db: &DB) -> Result<(), Error> {
+        // Without any snapshot, the files would get the sequence number 0. One that is taken during
+        // this call would then see their rows, but the former applied index.
+        let _snapshot = db.snapshot();
         let mut options = IngestExternalFileOptions::default();
         options.set_move_files(true);
         db.ingest_external_file_opts(&options, self.0.iter().collect())
     }
+}
+
+fn write_file(path: &Path, rows: &[Row<'_>]) -> Result<(), Error> {
+    // After a crash, this may be a second link to a file of the database.
+    let _ = std::fs::remove_file(path);
+    let options = options::verification();
+    let mut file = SstFileWriter::create(&options);
+    file.open(path)?;
+    for (key, value) in rows {
+        match value {
+            Some(value) => file.put(key, value)?,
+            None => file.delete(key)?,
+        }
+    }
+    file.finish()
 }
 
 impl Drop for Files {
@@ -98,5 +145,26 @@ impl Drop for Files {
         for path in &self.0 {
             let _ = std::fs::remove_file(path);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_thread_and_each_table_get_their_own_files_which_have_all_rows() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = DB::open(&options::database(CacheSizes::DEFAULT), dir.path()).unwrap();
+        let keys = Vec::from_iter((0..90).map(|number: u8| [number / 45, number]));
+        let rows = Vec::from_iter(keys.iter().map(|key| (&key[..], Some(&key[1..]))));
+        let last = (&[9][..], Some(&b"applied"[..]));
+        Files::write_in_parts(&db, &rows, &[last], 3).unwrap().ingest(&db).unwrap();
+        let mut sizes = Vec::from_iter(db.live_files().unwrap().iter().map(|it| it.num_entries));
+        sizes.sort_unstable();
+        assert_eq!(sizes, [1, 15, 15, 30, 30]);
+        let stored = Vec::from_iter(db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap));
+        let stored = stored.iter().map(|(key, value)| (&key[..], Some(&value[..])));
+        assert!(stored.eq(rows.into_iter().chain([last])));
     }
 }

@@ -7,7 +7,7 @@
 //! - [`command`]: the bytes of a command in the log.
 //! - `rows`: reads rows. `cache` is in front of it, and `name_filter` saves lookups of new names.
 //! - `disk`: tells reads of memory from those that wait for a file.
-//! - `current`, `pending`: the changes that RocksDB does not have yet.
+//! - `current`, `pending`: the changes that RocksDB does not have yet. `write` gives them to it.
 //! - `database`, `options`, `metrics`: RocksDB.
 //! - `change_log`, `reply_packs`: the changed keys for the backup; the rows of the retry cache.
 //! - `event_log`: the recent events, for inotify and `metactl events`.
@@ -35,6 +35,7 @@ mod rows;
 mod spread;
 mod store;
 mod verify;
+mod write;
 
 pub use metrics::StoreMetrics;
 pub use old_log::convert_old_log;

@@ -9,10 +9,11 @@ use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use metafs_namespace::rows::merge::{Copied, Visitor, scan_merged};
 use metafs_namespace::{RowChange, RowChanges, RowMap, RowsError};
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-/// Number of rows at which they are written. Commands wait for that write, a few milliseconds.
+/// Number of rows at which they are written. That takes a few milliseconds.
 const MAX_ROWS: usize = 8192;
 
 /// Like [`MAX_ROWS`], for the bytes of all changes, including those that later ones have replaced.
@@ -23,9 +24,6 @@ const SCAN_STEP: usize = 8;
 
 /// Number of rows of a batch after which waiting readers get the lock.
 const ADD_STEP: usize = 64;
-
-/// Takes a key and its value; breaks to end a scan.
-pub(crate) type Visitor<'a> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'a;
 
 /// Returns a number that sorts like the first 16 bytes of `key`. It decides most comparisons.
 fn sort_prefix(key: &[u8]) -> u128 {
@@ -141,9 +139,6 @@ pub(crate) struct Pending {
     batch: u64,
 }
 
-/// A key, and its value unless the row is deleted.
-type Copied = (Vec<u8>, Option<Bytes>);
-
 impl Pending {
     /// Deletes all rows under the `cleared` prefixes, and then applies `changes`.
     pub fn add(&mut self, cleared: Vec<Vec<u8>>, changes: &RowChanges) {
@@ -233,29 +228,12 @@ impl Pending {
         let steps = std::iter::successors(Some(self.copy(prefix, from)), |step| {
             step.get(SCAN_STEP - 1).map(|(last, _)| self.copy(prefix, Bound::Excluded(last)))
         });
-        let mut pending = steps.flatten().peekable();
-        let mut visit_present = |key: &[u8], value: Option<&[u8]>| {
-            value.map_or(ControlFlow::Continue(()), |value| visit(key, value))
-        };
-        let mut visit_through = |key: &[u8], stored: &[u8]| {
-            while let Some((earlier, value)) = pending.next_if(|(other, _)| &other[..] < key) {
-                visit_present(&earlier, value.as_deref())?;
-            }
-            match pending.next_if(|(other, _)| other == key) {
-                Some((_, newer)) => visit_present(key, newer.as_deref()),
-                None => visit_present(key, (!is_cleared(key)).then_some(stored)),
-            }
-        };
-        let mut flow = ControlFlow::Continue(());
-        let is_whole = is_cleared(prefix)
-            || scan_stored(&mut |key, value| {
-                flow = visit_through(key, value);
-                flow
-            })?;
-        if is_whole && flow.is_continue() {
-            let _ = pending.try_for_each(|(key, value)| visit_present(&key, value.as_deref()));
-        }
-        Ok(is_whole)
+        scan_merged(steps.flatten(), visit, |visit| {
+            let visit_kept: &mut Visitor<'_> = &mut |key, value| {
+                if is_cleared(key) { ControlFlow::Continue(()) } else { visit(key, value) }
+            };
+            Ok(is_cleared(prefix) || scan_stored(visit_kept)?)
+        })
     }
 }
 

@@ -18,6 +18,7 @@ use hashbrown::HashTable;
 use metafs_format::positional;
 use metafs_namespace::keys::{self, table};
 use metafs_namespace::{Changes, RowChange, Rows, RowsError};
+use smallvec::SmallVec;
 
 use crate::options::MIN_BLOB_SIZE;
 
@@ -154,6 +155,17 @@ impl Generation {
     }
 }
 
+/// The last pack of each generation, at one moment.
+#[derive(Clone)]
+pub(crate) struct LastPacks(SmallVec<[(u64, u32); 4]>);
+
+impl LastPacks {
+    /// Whether a pack existed at that moment.
+    pub fn includes(&self, generation: u64, pack: u32) -> bool {
+        self.0.iter().any(|(own, last)| *own == generation && pack <= *last)
+    }
+}
+
 /// The index of all packs.
 #[derive(Default)]
 pub(crate) struct ReplyPacks {
@@ -215,6 +227,12 @@ impl ReplyPacks {
             changes.rows.push(RowChange { key, value: Some(&pack), is_new: true });
         }
         Ok(())
+    }
+
+    pub fn last_packs(&self) -> LastPacks {
+        let last =
+            |(number, generation): (&u64, &Generation)| Some((*number, generation.last_pack?));
+        LastPacks(self.generations.iter().filter_map(last).collect())
     }
 
     /// The number of all replies.

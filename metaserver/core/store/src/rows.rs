@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_namespace::inode::{Dentry, Inode};
 use metafs_namespace::policies::InForce;
+use metafs_namespace::rows::merge::Visitor;
 use metafs_namespace::state::State;
 use metafs_namespace::{Rows, RowsError, Settings, keys, read_dentry, read_state};
 use parking_lot::RwLock;
@@ -18,19 +19,23 @@ use rocksdb::{DB, DBAccess, DBRawIteratorWithThreadMode, ReadOptions, Snapshot};
 use crate::cache::Source;
 use crate::change_log;
 use crate::damage::Damage;
+use crate::database;
 use crate::disk::StoredRows;
 use crate::name_filter::NameFilter;
-use crate::pending::{Pending, Visitor};
-use crate::reply_packs::{ReplyPacks, find_reply};
+use crate::pending::Pending;
+use crate::reply_packs::{LastPacks, ReplyPacks, find_reply};
 use crate::spread;
 
 /// What readers need besides the database, as of one batch. A clone stays at that batch.
 #[derive(Clone)]
 pub(crate) struct Version {
     pub pending: Pending,
+    /// The pending rows before those, which RocksDB is getting. It may have them already.
+    pub frozen: Option<Pending>,
     /// Later batches add to these two. That costs a clone a lookup in vain at most.
     pub names: Arc<RwLock<NameFilter>>,
     pub replies: Arc<RwLock<ReplyPacks>>,
+    pub last_packs: LastPacks,
     pub settings: Option<Arc<Settings>>,
     pub counters: State,
 }
@@ -41,14 +46,36 @@ pub(crate) struct CurrentRows<'a> {
     pub version: &'a Version,
 }
 
+impl CurrentRows<'_> {
+    fn get_row(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
+        self.version.pending.get(key, || match &self.version.frozen {
+            Some(frozen) => frozen.get(key, || self.stored.get(key)),
+            None => self.stored.get(key),
+        })
+    }
+
+    fn scan_rows(
+        &self,
+        prefix: &[u8],
+        from: Bound<&[u8]>,
+        may_give_up: bool,
+        visit: &mut Visitor<'_>,
+    ) -> Result<bool, RowsError> {
+        let scan_stored =
+            |visit: &mut Visitor<'_>| self.stored.scan(prefix, from, may_give_up, visit);
+        self.version.pending.scan(prefix, from, visit, |visit| match &self.version.frozen {
+            Some(frozen) => frozen.scan(prefix, from, visit, scan_stored),
+            None => scan_stored(visit),
+        })
+    }
+}
+
 impl Rows for CurrentRows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        let get = |key: &[u8]| self.version.pending.get(key, || self.stored.get(key));
-        let Some(call) = keys::split_retry(key) else { return get(key) };
-        let packs = self.version.replies.read().packs_of(call);
-        // A pack of a later batch is empty to this reader.
-        let later = self.stored.is_query().then(Bytes::new);
-        find_reply(call, &packs, |key| Ok(get(key)?.or(later.clone())))
+        let Some(call) = keys::split_retry(key) else { return self.get_row(key) };
+        let mut packs = self.version.replies.read().packs_of(call);
+        packs.retain(|pack| self.version.last_packs.includes(call.0, *pack));
+        find_reply(call, &packs, |key| self.get_row(key))
     }
 
     fn scan(
@@ -57,8 +84,7 @@ impl Rows for CurrentRows<'_> {
         from: Bound<&[u8]>,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), RowsError> {
-        let Self { stored, version } = self;
-        version.pending.scan(prefix, from, visit, |f| stored.scan(prefix, from, false, f)).map(drop)
+        self.scan_rows(prefix, from, false, visit).map(drop)
     }
 
     fn try_scan(
@@ -67,8 +93,7 @@ impl Rows for CurrentRows<'_> {
         from: Bound<&[u8]>,
         visit: &mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<bool, RowsError> {
-        let Self { stored, version } = self;
-        version.pending.scan(prefix, from, visit, |f| stored.scan(prefix, from, true, f))
+        self.scan_rows(prefix, from, true, visit)
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
@@ -111,8 +136,12 @@ pub struct SnapshotRows<'a> {
 }
 
 impl<'a> SnapshotRows<'a> {
-    pub(crate) fn new(db: &'a DB, damage: &'a Damage, applied: u64) -> Self {
-        Self { db, damage, snapshot: db.snapshot(), applied, policies: None }
+    pub(crate) fn new(db: &'a DB, damage: &'a Damage) -> Result<Self, RowsError> {
+        let mut rows = Self { db, damage, snapshot: db.snapshot(), applied: 0, policies: None };
+        let applied = database::decode_applied(rows.get(&database::APPLIED_KEY)?.as_deref());
+        let applied = applied.map_err(|e| RowsError::Storage(e.to_string()))?;
+        rows.applied = applied.map_or(0, |id| id.index);
+        Ok(rows)
     }
 
     fn checked<T>(&self, read: Result<T, RowsError>) -> Result<T, RowsError> {

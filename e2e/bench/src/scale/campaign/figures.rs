@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Instant;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use metafs_e2e::cluster::Cluster;
 use metafs_e2e::procfs;
 use metafs_e2e::server::Server;
@@ -56,6 +56,19 @@ impl Phase {
              | {cpu} | {leader} | {term}"
         ))
     }
+}
+
+/// Fails if a server has ever had more resident memory than its `budget`, although that suffices by
+/// the sizing page: it is at least 512 MiB, and the locations of blocks take at most 40% of it.
+pub async fn check_memory(cluster: &Cluster, budget: u64) -> anyhow::Result<()> {
+    for server in cluster.servers() {
+        let peak = procfs::peak_resident(server.pid().context("a server does not run")?)?;
+        let locations = server.metric("metafs_blocks_memory_bytes").await?;
+        let suffices = budget >= 512 << 20 && locations <= 0.4 * budget as f64;
+        eprintln!("  {} has had at most {} of {} MiB", server.name(), peak >> 20, budget >> 20);
+        ensure!(peak <= budget || !suffices, "{} has exceeded its memory", server.name());
+    }
+    Ok(())
 }
 
 pub async fn print_sizes(cluster: &Cluster, files: u64) -> anyhow::Result<()> {

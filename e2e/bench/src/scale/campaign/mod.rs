@@ -31,8 +31,8 @@ pub struct Args {
     #[command(flatten)]
     topology: Topology,
     /// The memory of each server, from which it sizes its caches.
-    #[arg(long, default_value = "1Gi")]
-    memory: String,
+    #[arg(long, default_value = "1Gi", value_parser = metafs_config::parse_memory)]
+    memory: u64,
     /// Microseconds by which each read of a table file is delayed.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
     delay_us: u32,
@@ -76,7 +76,7 @@ pub async fn run(args: Args) -> anyhow::Result<()> {
 async fn run_on(args: &Args, cluster: &mut Cluster, disk: &SlowDisk) -> anyhow::Result<String> {
     setup::store_files(cluster, args.topology.files).await?;
     for server in cluster.servers_mut() {
-        server.set_env("METAFS_MEMORY", &args.memory);
+        server.set_env("METAFS_MEMORY", args.memory.to_string());
         disk.attach(server);
     }
     cluster.start_all().await?;

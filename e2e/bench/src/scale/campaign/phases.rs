@@ -10,11 +10,11 @@ use metafs_e2e::procfs;
 use metafs_e2e::server::Server;
 use metafs_e2e::slow_disk::SlowDisk;
 
-use super::Args;
 use super::figures::{self, Phase};
 use super::fleet::Fleet;
 use super::link::Endpoint;
 use super::mix::{Mix, OUTPUT};
+use super::{Args, setup};
 use crate::rig::Metrics;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -29,6 +29,8 @@ enum Goal {
     Time(Duration),
     /// All servers have the reports of all DataNodes.
     Reports,
+    /// The backup has all files.
+    Backup,
     /// The leader counts this many DataNodes as dead.
     Dead(u64),
     /// The DataNodes have made `copies` in all, and the leader has at most `backlog` blocks to
@@ -56,6 +58,8 @@ pub async fn run(args: &Args, cluster: &mut Cluster, disk: &SlowDisk) -> anyhow:
     let settings = args.topology.settings(MISSED_HEARTBEATS * args.heartbeat_seconds);
     leader.admin().put_datanode_settings(&settings).await?;
     create_directories(leader.rpc_address(), &[OUTPUT.into()]).await?;
+    // So the base backup, the warming of the caches and all block reports need memory at once.
+    setup::start_backup(cluster, leader).await?;
 
     let fleet = Rc::new(Fleet::new(args.topology));
     let heartbeat = Duration::from_secs(args.heartbeat_seconds.into());
@@ -73,8 +77,10 @@ impl Course<'_> {
         // The mix always keeps some blocks in flux.
         let backlog = u64::from(rate).max(100);
         println!("\n{}", figures::PHASES);
-        self.reach("first reports, fast disk", Goal::Reports).await?;
+        self.reach("warming, base backup and first reports, fast disk", Goal::Reports).await?;
+        self.reach("rest of the base backup, fast disk", Goal::Backup).await?;
         self.reach("rest of the first check, fast disk", flawless).await?;
+        figures::check_memory(self.cluster, self.args.memory).await?;
 
         self.disk.set_delay(self.args.delay())?;
         let servers = Vec::from_iter(self.cluster.servers().iter().map(Server::rpc_address));
@@ -101,6 +107,7 @@ impl Course<'_> {
         self.mix.stop().await?;
         self.settle("last repairs, without the mix", flawless).await?;
         figures::print_sizes(self.cluster, topology.files).await?;
+        figures::check_memory(self.cluster, self.args.memory).await?;
         self.cluster.wait_until_converged().await?;
         Ok(self.calls)
     }
@@ -171,6 +178,7 @@ impl Course<'_> {
         Ok(match goal {
             Goal::Time(time) => self.phase.start.elapsed() >= time,
             Goal::Reports => self.endpoints.iter().all(|it| it.reported.borrow().len() == all),
+            Goal::Backup => self.metrics().await?.get("upload_synced") == Some(1),
             Goal::Dead(dead) => {
                 self.metrics().await?.get(r#"datanodes{state="dead"}"#) == Some(dead)
             }

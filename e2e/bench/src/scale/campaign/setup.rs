@@ -7,7 +7,9 @@ use std::{fs, io};
 use anyhow::Context as _;
 use metafs_admin_api::CompactRequest;
 use metafs_e2e::cluster::Cluster;
+use metafs_e2e::server::Server;
 use metafs_e2e::simulated_datanode::Reporter;
+use metafs_namespace::settings::{BackupMode, BackupSettings, DirectoryLocation, Location};
 
 use crate::scale::volume;
 
@@ -31,6 +33,18 @@ pub async fn store_files(cluster: &mut Cluster, files: u64) -> anyhow::Result<()
         copy(&first.join("state"), &state)?;
     }
     eprintln!("stored them in {:.0?}", start.elapsed());
+    Ok(())
+}
+
+/// Turns a backup on, to a directory beside the volumes.
+pub async fn start_backup(cluster: &Cluster, leader: &Server) -> anyhow::Result<()> {
+    let path = cluster.dir().context("the cluster has no directory")?.join("backup");
+    fs::create_dir(&path)?;
+    let location = Location::Directory(DirectoryLocation { path: path.display().to_string() });
+    let mut settings = leader.admin().settings().await?;
+    settings.generation += 1;
+    settings.backup = Some(BackupSettings::new(BackupMode::AsyncUpload, location, "scale".into()));
+    leader.admin().put_settings(&settings).await?;
     Ok(())
 }
 

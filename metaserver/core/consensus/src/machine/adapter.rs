@@ -23,8 +23,8 @@ use crate::log::MAX_PAYLOAD;
 use crate::metrics::ConsensusMetrics;
 use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
-/// Maximum number of entries in a batch. It bounds the time for which a batch blocks readers.
-const MAX_BATCH: usize = 256;
+/// Maximum number of entries that are applied at once. The first reply waits for all of them.
+const MAX_BATCH: usize = 512;
 
 /// The content of a snapshot, as openraft passes it around.
 pub enum SnapshotData {

@@ -35,7 +35,7 @@ pub type OnProgress<'a> = &'a mut dyn FnMut(u64) -> io::Result<()>;
 ///
 /// The methods that return a result may block.
 pub trait StateMachine: Send + Sync {
-    /// Applies the first of `entries` as one batch, and returns an outcome for each of these.
+    /// Applies the first of `entries`, and returns an outcome for each of these.
     ///
     /// Calls of `apply` and [`StateMachine::install`] never overlap.
     fn apply(&self, entries: &[Entry], pace: Pace<'_>) -> io::Result<Vec<Outcome>>;

@@ -17,7 +17,7 @@ use metafs_format::Format;
 use crate::backup::admission::Admission;
 use crate::backup::{self, BackupTotals, RestorePhase, RestoreState, UploadProgress};
 use crate::batch::Batch;
-use crate::batch::checksum::{RowEncoder, append_raw};
+use crate::batch::load::{Checked, check_rows};
 use crate::command::{RestoreAction, RestoreStep};
 use crate::error::{ErrorKind, Failure, RowsError};
 use crate::features::{LARGE_ACL_IN_INODE, RESUMED_RESTORE};
@@ -258,8 +258,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return Err(not_formed().into());
         };
         let usage = root.usage();
-        let change = self.overlay.checksum_change()?.backup;
-        let checksum = self.state.backup_checksum.wrapping_add(change);
+        let checksum = self.overlay.checksums()?.backup;
         let mut differences = Vec::new();
         if expected.next_inode > MAX_NUMBER {
             differences.push(format!("{} as the next inode's id", expected.next_inode));
@@ -290,22 +289,19 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Checks and adds new rows. Those from which nothing is derived bypass the overlay's maps.
     fn copy_rows(&mut self, rows: &[(Bytes, Bytes)]) -> Result<(), Failure> {
-        let (mut copied, mut others) = (RowEncoder::new(rows.len(), false), Vec::new());
-        for (key, value) in rows {
-            let row = decode(self.state.format, key, Some(value))?;
-            let is_plain = match &row {
+        let format = self.state.format;
+        let (copied, others) = check_rows(rows, |position| {
+            let (key, value) = &rows[position];
+            let row = decode(format, key, Some(value))?;
+            let is_copied = match &row {
                 Row::Inode(id, Some(inode)) => {
                     *id != ROOT && inode.file().is_none_or(|file| file.lease.is_none())
                 }
                 Row::Dentry(..) | Row::Raw => keys::is_covered(key),
                 _ => false,
             };
-            if is_plain {
-                copied.replace(key, (None, Some(value)), append_raw)?;
-            } else {
-                others.push((row, key, value));
-            }
-        }
+            Ok(Checked { is_copied, rest: (!is_copied).then_some((row, key, value)) })
+        })?;
         self.overlay.load(copied);
         for (row, key, value) in others {
             self.restore_row(row, key, Some(value), true)?;
@@ -406,13 +402,13 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         let State {
             next_inode: _,
             time_ms: _,
-            checksum,
+            checksum: _,
             open_files,
             reap_roots,
             reap_from,
             import: _,
             retry_cache: _,
-            backup_checksum,
+            backup_checksum: _,
             state_id_base: _,
             leases_restarted_ms: _,
             subtree_checks: _,
@@ -429,7 +425,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         } = &mut self.state;
         *is_following = false;
         *move_out = MoveOutPhase::Serving;
-        (*checksum, *backup_checksum, *open_files) = (0, 0, 0);
+        *open_files = 0;
         (*reap_roots, *reap_from) = (0, u64::MAX);
         let root = Inode::root(settings, self.state.time_ms);
         self.overlay.new_inode(Arc::new(root));

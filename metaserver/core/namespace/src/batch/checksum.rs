@@ -1,5 +1,7 @@
 //! Encodes changed rows, and computes how they change the checksums of the namespace.
 
+use std::ops::Add;
+
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -7,18 +9,34 @@ use crate::backup::is_backed_up;
 use crate::error::RowsError;
 use crate::keys::{self, table};
 use crate::rows::changes::{RowChange, RowChanges};
+use crate::state::State;
 
-/// The change of the checksums, to be added with wrapping.
+/// The wrapping sums of the hashes of rows, or a change of these sums.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ChecksumChange {
+pub struct Checksums {
     /// Of all covered rows.
     pub all: u128,
     /// Of the rows that are backed up.
     pub backup: u128,
 }
 
-impl ChecksumChange {
-    fn add(&mut self, key: &[u8], hash: u128) {
+impl Add for Checksums {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self {
+            all: self.all.wrapping_add(other.all),
+            backup: self.backup.wrapping_add(other.backup),
+        }
+    }
+}
+
+impl Checksums {
+    pub(crate) fn of(state: &State) -> Self {
+        Self { all: state.checksum, backup: state.backup_checksum }
+    }
+
+    fn add_row(&mut self, key: &[u8], hash: u128) {
         self.all = self.all.wrapping_add(hash);
         if is_backed_up(key) {
             self.backup = self.backup.wrapping_add(hash);
@@ -36,7 +54,7 @@ pub(crate) fn append_raw(value: &Bytes, out: &mut Vec<u8>) -> Result<(), RowsErr
 /// Collects the encoded rows, and adds up the change of the checksums.
 pub(crate) struct RowEncoder {
     pub rows: RowChanges,
-    pub checksum: ChecksumChange,
+    pub checksum: Checksums,
     /// Whether the caller has read the rows that it replaces. A bulk load does not always.
     knows_before: bool,
     /// The current row, as [`keys::row_hash`] hashes it.
@@ -45,8 +63,14 @@ pub(crate) struct RowEncoder {
 
 impl RowEncoder {
     pub fn new(rows: usize, knows_before: bool) -> Self {
-        let (rows, checksum) = (RowChanges::with_capacity(rows), ChecksumChange::default());
+        let (rows, checksum) = (RowChanges::with_capacity(rows), Checksums::default());
         Self { rows, checksum, knows_before, row: Vec::with_capacity(256) }
+    }
+
+    /// Adds the rows of `other`.
+    pub fn append(&mut self, other: &Self) {
+        other.rows.iter().for_each(|row| self.rows.push(row));
+        self.checksum = self.checksum + other.checksum;
     }
 
     /// Replaces the value of a row. `append` encodes a value.
@@ -61,13 +85,13 @@ impl RowEncoder {
         let start = self.row.len();
         if let Some(before) = before.filter(|_| is_covered) {
             append(before, &mut self.row)?;
-            self.checksum.add(key, xxh3_128(&self.row).wrapping_neg());
+            self.checksum.add_row(key, xxh3_128(&self.row).wrapping_neg());
             self.row.truncate(start);
         }
         if let Some(now) = now {
             append(now, &mut self.row)?;
             if is_covered {
-                self.checksum.add(key, xxh3_128(&self.row));
+                self.checksum.add_row(key, xxh3_128(&self.row));
             }
         }
         let (value, is_new) =

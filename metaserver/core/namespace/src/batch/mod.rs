@@ -5,9 +5,13 @@
 //! HDFS: a client that gets a RecoveryInProgressException may have started this recovery.
 
 pub(crate) mod checksum;
+pub(crate) mod ended;
 pub(crate) mod journal;
+pub(crate) mod layer;
+pub(crate) mod load;
 mod overlay;
 mod retry_cache;
+mod slots;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,6 +19,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use metafs_format::{Form, Format};
 
+use self::ended::Ended;
+use self::layer::Layer;
 use self::overlay::Overlay;
 use crate::backup;
 use crate::blocks::{BlockChanges, FileBlock};
@@ -32,7 +38,6 @@ use crate::permission::{self, AllowedBy, Checker};
 use crate::policies::PolicyId;
 use crate::reply::Reply;
 use crate::restrictions::Action;
-use crate::rows::changes::RowChange;
 use crate::rows::{Changes, RetryCacheUse, Rows};
 use crate::settings::{BackupMode, Settings};
 use crate::state::State;
@@ -45,8 +50,8 @@ const MAX_SIZE: usize = 16 << 20;
 /// Commands that are applied together.
 pub struct Batch<'a, R: Rows + ?Sized> {
     pub(crate) overlay: Overlay<'a, R>,
+    /// Its checksums are outdated; see [`Overlay::checksums`].
     pub(crate) state: State,
-    committed: State,
     pub(crate) settings: Option<Arc<Settings>>,
     pub(crate) settings_changed: bool,
     /// How the current command checks the permissions below a directory that it removes.
@@ -140,11 +145,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     /// # Errors
     /// If the state or the settings cannot be read.
     pub fn new(rows: &'a R) -> Result<Self, RowsError> {
-        let state = rows.state()?.into_owned();
         Ok(Self {
             overlay: Overlay::new(rows),
-            committed: state.clone(),
-            state,
+            state: rows.state()?.into_owned(),
             settings: rows.settings()?.into_owned(),
             settings_changed: false,
             removal_check: RemovalCheck::default(),
@@ -290,7 +293,16 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
     ///
     /// # Errors
     /// If a value cannot be encoded.
-    pub fn finish(mut self) -> Result<Changes, RowsError> {
+    pub fn finish(self) -> Result<Changes, RowsError> {
+        let rows = self.overlay.committed();
+        self.end()?.encode(&*rows.state()?)
+    }
+
+    /// Does the part of [`Self::finish`] that reads rows, and leaves the rest to [`Ended::encode`].
+    ///
+    /// # Errors
+    /// If a row cannot be read.
+    pub fn end(mut self) -> Result<Ended, RowsError> {
         self.store_accounts()?;
         let log_for_backup = match self.settings.clone() {
             Some(settings) if settings.backup_mode().is_some() => {
@@ -300,34 +312,17 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             }
             _ => false,
         };
-        let reverted = if log_for_backup { self.overlay.reverted_keys() } else { Vec::new() };
-        let (mut changes, checksum) = self.overlay.finish()?;
-        changes.reverted = reverted;
-        changes.log_for_backup = log_for_backup;
-        self.state.checksum = self.state.checksum.wrapping_add(checksum.all);
-        self.state.backup_checksum = self.state.backup_checksum.wrapping_add(checksum.backup);
-        changes.backed_up_index = self.backed_up_index;
-        changes.blocks = self.block_changes;
-        changes.retry_cache = self.retry_cache_use;
-        if self.state != self.committed {
-            let value = keys::encode(&self.state)?;
-            changes.rows.push(RowChange {
-                key: keys::STATE_KEY,
-                value: Some(&value),
-                is_new: false,
-            });
-            changes.state = Some(self.state);
-        }
-        if let (true, Some(settings)) = (self.settings_changed, self.settings) {
-            let value = keys::encode(&*settings)?;
-            changes.rows.push(RowChange {
-                key: keys::SETTINGS_KEY,
-                value: Some(&value),
-                is_new: false,
-            });
-            changes.settings = Some(settings);
-        }
-        Ok(changes)
+        let (slots, loaded) = self.overlay.end();
+        let changes = Changes {
+            settings: self.settings.clone().filter(|_| self.settings_changed),
+            log_for_backup,
+            backed_up_index: self.backed_up_index,
+            blocks: self.block_changes,
+            retry_cache: self.retry_cache_use,
+            ..Changes::default()
+        };
+        let layer = Arc::new(Layer { slots, state: self.state, settings: self.settings });
+        Ok(Ended { layer, loaded, changes })
     }
 
     pub(crate) fn apply_mutation(

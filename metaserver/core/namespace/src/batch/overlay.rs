@@ -1,97 +1,24 @@
-//! Holds the changes of a [`crate::Batch`] over committed rows, and encodes each changed row once.
+//! Reads and writes the rows of a [`crate::Batch`]: its [`Slots`], over the committed rows.
 //!
-//! Inodes and directory entries are kept decoded. This module contains no rules of the file system.
+//! This module contains no rules of the file system.
 
+use std::collections::BTreeMap;
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::hash::{BuildHasherDefault, Hasher};
 use std::ops::{Bound, ControlFlow, Range};
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::batch::checksum::{ChecksumChange, RowEncoder, append_raw};
+use crate::batch::checksum::{Checksums, RowEncoder};
 use crate::batch::journal::Journal;
+use crate::batch::slots::{InodeSlots, Slot, Slots};
 use crate::blocks::Blocks;
 use crate::error::RowsError;
-use crate::inode::{Body, Dentry, DirectoryBody, EntryName, FileBody, Inode};
+use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode};
 use crate::keys::{self, is_covered, table};
 use crate::rows::map::RowMap;
-use crate::rows::{Changes, Rows, follow};
+use crate::rows::{Rows, follow};
 use crate::user_limits::accounts::Writes;
-
-/// A value, as committed and as changed by the batch.
-#[derive(Debug)]
-struct Slot<T> {
-    before: Option<T>,
-    now: Option<T>,
-    /// Whether a command has written the value.
-    written: bool,
-}
-
-impl<T: Clone + PartialEq> Slot<T> {
-    fn unchanged(value: Option<T>) -> Self {
-        Self { before: value.clone(), now: value, written: false }
-    }
-
-    fn written(before: Option<T>, now: Option<T>) -> Self {
-        Self { before, now, written: true }
-    }
-
-    fn write(&mut self) -> &mut Option<T> {
-        self.written = true;
-        &mut self.now
-    }
-
-    fn changed(&self) -> bool {
-        self.written && self.before != self.now
-    }
-
-    /// Whether the value is as it was committed, but may have been another one in between.
-    fn reverted(&self) -> bool {
-        self.written && self.before == self.now
-    }
-}
-
-impl Slot<Bytes> {
-    /// Writes the value. Returns the bytes of the old and the new one together.
-    fn replace(&mut self, value: Option<Bytes>) -> usize {
-        let length = |value: &Option<Bytes>| value.as_ref().map_or(0, Bytes::len);
-        length(&value) + length(&std::mem::replace(self.write(), value))
-    }
-}
-
-impl Slot<Arc<Inode>> {
-    #[inline]
-    fn has_changed_large_acl(&self) -> bool {
-        let (before, now) = (self.before.as_deref(), self.now.as_deref());
-        before.and_then(Inode::large_acl) != now.and_then(Inode::large_acl)
-    }
-}
-
-/// Hashes inode ids. The namespace assigns them, so clients cannot choose ids that collide.
-#[derive(Default)]
-struct IdHasher(u64);
-
-type InodeSlots = HashMap<u64, Slot<Arc<Inode>>, BuildHasherDefault<IdHasher>>;
-
-impl Hasher for IdHasher {
-    fn finish(&self) -> u64 {
-        self.0
-    }
-
-    fn write(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            self.write_u64(self.0 ^ u64::from(*byte));
-        }
-    }
-
-    fn write_u64(&mut self, id: u64) {
-        // Fibonacci hashing. The upper half is well mixed, so the lower half gets it, too.
-        let mixed = id.wrapping_mul(0x9E37_79B9_7F4A_7C15);
-        self.0 = mixed ^ (mixed >> 32);
-    }
-}
 
 /// Like [`keys::dentry`], but reuses the memory of `key`.
 #[inline]
@@ -108,18 +35,7 @@ type ScanVisitor<'v> = dyn FnMut(&[u8], &[u8]) -> ControlFlow<()> + 'v;
 /// Changes of a batch over committed `rows`.
 pub(crate) struct Overlay<'a, R: ?Sized> {
     rows: &'a R,
-    inodes: InodeSlots,
-    /// Inodes that were written again after the row of their ACL had changed.
-    changed_acls: BTreeSet<u64>,
-    dentries: RowMap<Slot<Dentry>>,
-    /// Encoded rows of all other tables.
-    raw: RowMap<Slot<Bytes>>,
-    /// Prefixes of raw rows to delete.
-    cleared: Vec<Vec<u8>>,
-    /// All committed rows that the checksum covers are deleted, and must not be read.
-    deleted_all: bool,
-    /// See [`Overlay::start_bulk_load`].
-    bulk_load: bool,
+    slots: Slots,
     /// See [`Overlay::load`].
     loaded: Option<RowEncoder>,
     /// See [`Overlay::size`].
@@ -134,19 +50,17 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn new(rows: &'a R) -> Self {
         Self {
             rows,
-            inodes: HashMap::default(),
-            changed_acls: BTreeSet::new(),
-            dentries: RowMap::default(),
-            raw: RowMap::default(),
-            cleared: Vec::new(),
-            deleted_all: false,
-            bulk_load: false,
+            slots: Slots::default(),
             loaded: None,
             size: 0,
             key: Vec::new(),
             journal: None,
             writes: Writes::default(),
         }
+    }
+
+    pub fn committed(&self) -> &'a R {
+        self.rows
     }
 
     /// Records the former values of all rows of the tree that are written from now on.
@@ -166,9 +80,9 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     pub fn reserve(&mut self, commands: usize) {
         /// The directories that the paths of most commands have in common.
         const SHARED: usize = 8;
-        self.inodes.reserve(SHARED + 2 * commands);
-        self.dentries.reserve(SHARED + 3 * commands);
-        self.raw.reserve(SHARED + 4 * commands);
+        self.slots.inodes.reserve(SHARED + 2 * commands);
+        self.slots.dentries.reserve(SHARED + 3 * commands);
+        self.slots.raw.reserve(SHARED + 4 * commands);
     }
 
     /// Estimates the bytes of the changed rows, with the former values, which the checksum needs.
@@ -181,11 +95,11 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// Deletes all rows that the checksum covers.
     pub fn delete_all(&mut self) {
-        self.inodes.clear();
-        self.dentries = RowMap::default();
-        self.raw.retain(|key| !is_covered(key));
-        self.cleared.extend((table::META + 1..=table::LAST).map(|tag| vec![tag]));
-        self.deleted_all = true;
+        self.slots.inodes.clear();
+        self.slots.dentries = RowMap::default();
+        self.slots.raw.retain(|key| !is_covered(key));
+        self.slots.cleared.extend((table::META + 1..=table::LAST).map(|tag| vec![tag]));
+        self.slots.deleted_all = true;
     }
 
     /// Prepares for rows of another namespace, from an import or a backup.
@@ -193,10 +107,10 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Their inodes lack large ACLs, which arrive as rows of their own. So no other command may use
     /// this overlay afterwards.
     pub fn start_bulk_load(&mut self) {
-        self.bulk_load = true;
+        self.slots.bulk_load = true;
     }
 
-    /// Starts a bulk load with new rows that are encoded already. Only [`Overlay::finish`] sees
+    /// Starts a bulk load with new rows that are encoded already. Only [`Overlay::end`] returns
     /// them, so the command must neither read nor write their keys.
     pub fn load(&mut self, rows: RowEncoder) {
         self.start_bulk_load();
@@ -204,13 +118,14 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     pub fn is_bulk_load(&self) -> bool {
-        self.bulk_load
+        self.slots.bulk_load
     }
 
     /// Returns the slot of a directory entry. The first call reads the committed entry.
     fn dentry_slot(&mut self, parent: u64, name: &[u8]) -> Result<&mut Slot<Dentry>, RowsError> {
-        self.dentries.get_or_try_insert(dentry_key(parent, name, &mut self.key), || {
-            let entry = if self.deleted_all { None } else { self.rows.dentry(parent, name)? };
+        self.slots.dentries.get_or_try_insert(dentry_key(parent, name, &mut self.key), || {
+            let entry =
+                if self.slots.deleted_all { None } else { self.rows.dentry(parent, name)? };
             Ok(Slot::unchanged(entry))
         })
     }
@@ -221,7 +136,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         from: Bound<&[u8]>,
         visit: &mut ScanVisitor<'_>,
     ) -> Result<(), RowsError> {
-        if self.deleted_all && is_covered(prefix) {
+        if self.slots.deleted_all && is_covered(prefix) {
             return Ok(());
         }
         self.rows.scan(prefix, from, visit)
@@ -237,7 +152,12 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         id: u64,
         read: impl FnOnce(&R) -> Result<Option<Arc<Inode>>, RowsError>,
     ) -> Result<&mut Slot<Arc<Inode>>, RowsError> {
-        committed_inode(&mut self.inodes, id, (!self.deleted_all).then_some(self.rows), read)
+        committed_inode(
+            &mut self.slots.inodes,
+            id,
+            (!self.slots.deleted_all).then_some(self.rows),
+            read,
+        )
     }
 
     /// Returns the inode that a directory entry points to.
@@ -250,10 +170,10 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
 
     /// Returns the place of an inode that is about to be written.
     fn write_inode(&mut self, id: u64) -> Result<&mut Option<Arc<Inode>>, RowsError> {
-        let rows = (!self.deleted_all).then_some(self.rows);
-        let slot = committed_inode(&mut self.inodes, id, rows, |rows| rows.inode(id))?;
+        let rows = (!self.slots.deleted_all).then_some(self.rows);
+        let slot = committed_inode(&mut self.slots.inodes, id, rows, |rows| rows.inode(id))?;
         if slot.has_changed_large_acl() {
-            self.changed_acls.insert(id);
+            self.slots.changed_acls.insert(id);
         }
         if !slot.written {
             // Its copy shares the ACL, which is written only if it changes.
@@ -279,7 +199,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         if !inode.is_directory() {
             self.writes.inode(inode.id, None);
         }
-        self.inodes.insert(inode.id, Slot::written(None, Some(inode)));
+        self.slots.inodes.insert(inode.id, Slot::written(None, Some(inode)));
     }
 
     /// Puts (`Some`) or deletes an inode.
@@ -299,13 +219,13 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         self.scan_committed(&[table::INODE], Bound::Included(&start), &mut |key, value| {
             match keys::decode::<Inode>(key, value) {
                 Ok(inode) if inode.id >= ids.end => return ControlFlow::Break(()),
-                Ok(inode) if self.inodes.contains_key(&inode.id) => {}
+                Ok(inode) if self.slots.inodes.contains_key(&inode.id) => {}
                 Ok(inode) => found.push((inode.id, map(&inode))),
                 Err(error) => result = Err(error),
             }
             continue_if(result.is_ok() && found.len() < limit)
         })?;
-        let known = self.inodes.values().filter_map(|slot| slot.now.as_deref());
+        let known = self.slots.inodes.values().filter_map(|slot| slot.now.as_deref());
         found.extend(known.filter(|it| ids.contains(&it.id)).map(|it| (it.id, map(it))));
         found.sort_by_key(|(id, _)| *id);
         found.truncate(limit);
@@ -331,6 +251,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Adds a directory entry that does not exist.
     pub fn new_dentry(&mut self, parent: u64, name: &[u8], entry: Dentry) {
         let slot = self
+            .slots
             .dentries
             .get_or_insert(dentry_key(parent, name, &mut self.key), || Slot::unchanged(None));
         *slot = Slot::written(None, Some(entry));
@@ -351,7 +272,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         let mut failed = None;
         self.scan_committed(&prefix, Bound::Excluded(&start), &mut |key, value| {
             let name = keys::dentry_name(key);
-            if self.dentries.get(key).is_none() {
+            if self.slots.dentries.get(key).is_none() {
                 match keys::decode::<Dentry>(key, value) {
                     Ok(entry) => found.insert(name.to_vec(), entry),
                     Err(error) => {
@@ -365,7 +286,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         if let Some(error) = failed {
             return Err(error);
         }
-        let known = self.dentries.scan(&prefix, Bound::Excluded(&start));
+        let known = self.slots.dentries.scan(&prefix, Bound::Excluded(&start));
         let live =
             known.filter_map(|(key, slot)| Some((keys::dentry_name(key).to_vec(), slot.now?)));
         found.extend(live.take(limit));
@@ -373,22 +294,22 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     }
 
     pub fn raw(&mut self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
-        Ok(self.raw.get_or_try_insert(key, read)?.now.clone())
+        let read = || committed_row(self.rows, self.slots.deleted_all, key).map(Slot::unchanged);
+        Ok(self.slots.raw.get_or_try_insert(key, read)?.now.clone())
     }
 
     /// Like [`Overlay::raw`], without keeping the value: for rows that are rarely read again.
     pub fn peek_raw(&self, key: &[u8]) -> Result<Option<Bytes>, RowsError> {
-        match self.raw.get(key) {
+        match self.slots.raw.get(key) {
             Some(slot) => Ok(slot.now.clone()),
-            None => committed_row(self.rows, self.deleted_all, key),
+            None => committed_row(self.rows, self.slots.deleted_all, key),
         }
     }
 
     /// Puts (`Some`) or deletes a raw row.
     pub fn set_raw(&mut self, key: &[u8], value: Option<Bytes>) -> Result<(), RowsError> {
-        let read = || committed_row(self.rows, self.deleted_all, key).map(Slot::unchanged);
-        let slot = self.raw.get_or_try_insert(key, read)?;
+        let read = || committed_row(self.rows, self.slots.deleted_all, key).map(Slot::unchanged);
+        let slot = self.slots.raw.get_or_try_insert(key, read)?;
         self.journal.iter_mut().for_each(|journal| journal.raw(key, &slot.now));
         self.writes.raw(key, slot.now.as_ref(), value.as_ref());
         self.size += key.len() + slot.replace(value);
@@ -398,7 +319,7 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
     /// Like [`Overlay::set_raw`], for a row whose committed value the caller already knows; saves
     /// a read.
     pub fn set_known_raw(&mut self, key: &[u8], before: Option<Bytes>, value: Option<Bytes>) {
-        let slot = self.raw.get_or_insert(key, || Slot::unchanged(before));
+        let slot = self.slots.raw.get_or_insert(key, || Slot::unchanged(before));
         self.journal.iter_mut().for_each(|journal| journal.raw(key, &slot.now));
         self.writes.raw(key, slot.now.as_ref(), value.as_ref());
         self.size += key.len() + slot.replace(value);
@@ -409,15 +330,16 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         self.size += key.len() + value.len();
         self.journal.iter_mut().for_each(|journal| journal.raw(key, &None));
         self.writes.raw(key, None, Some(&value));
-        *self.raw.get_or_insert(key, || Slot::unchanged(None)) = Slot::written(None, Some(value));
+        *self.slots.raw.get_or_insert(key, || Slot::unchanged(None)) =
+            Slot::written(None, Some(value));
     }
 
     /// Deletes all raw rows with `prefix`.
     ///
     /// The checksum must not cover them, and this overlay must not use them again.
     pub fn delete_prefix(&mut self, prefix: Vec<u8>) {
-        self.raw.retain(|key| !key.starts_with(&prefix));
-        self.cleared.push(prefix);
+        self.slots.raw.retain(|key| !key.starts_with(&prefix));
+        self.slots.cleared.push(prefix);
     }
 
     /// Reads up to `limit` raw rows with `prefix`, in order.
@@ -439,72 +361,25 @@ impl<'a, R: Rows + ?Sized> Overlay<'a, R> {
         let from = Bound::Included(from);
         let mut found = BTreeMap::new();
         self.scan_committed(prefix, from, &mut |key, value| {
-            if self.raw.get(key).is_none() {
+            if self.slots.raw.get(key).is_none() {
                 found.insert(key.to_vec(), Bytes::copy_from_slice(value));
             }
             continue_if(found.len() < limit)
         })?;
-        let known = self.raw.scan(prefix, from);
+        let known = self.slots.raw.scan(prefix, from);
         let live = known.filter_map(|(key, slot)| Some((key.to_vec(), slot.now.clone()?)));
         found.extend(live.take(limit));
         Ok(found.into_iter().take(limit).collect())
     }
 
-    /// How the changes so far change the checksums.
-    pub fn checksum_change(&self) -> Result<ChecksumChange, RowsError> {
-        Ok(self.encode(None)?.1)
+    /// The checksums with the changes so far.
+    pub fn checksums(&self) -> Result<Checksums, RowsError> {
+        self.slots.checksums_after(self.rows.checksums()?)
     }
 
-    /// See [`Changes::reverted`].
-    pub fn reverted_keys(&self) -> Vec<Vec<u8>> {
-        let inodes = self.inodes.iter().filter(|(_, slot)| slot.reverted());
-        let mut reverted: Vec<_> = inodes.map(|(id, _)| keys::inode(*id)).collect();
-        let is_reverted = |id: &&u64| !self.inodes.get(id).is_some_and(Slot::has_changed_large_acl);
-        reverted.extend(self.changed_acls.iter().filter(is_reverted).map(|id| keys::acl(*id)));
-        let dentries = self.dentries.iter().filter(|(_, slot)| slot.reverted());
-        reverted.extend(dentries.map(|(key, _)| key.to_vec()));
-        let raw = self.raw.iter().filter(|(_, slot)| slot.reverted());
-        reverted.extend(raw.map(|(key, _)| key.to_vec()));
-        reverted
-    }
-
-    /// Returns all rows that differ from the committed ones, and how they change the checksums.
-    pub fn finish(mut self) -> Result<(Changes, ChecksumChange), RowsError> {
-        let loaded = self.loaded.take();
-        let (mut changes, checksum) = self.encode(loaded)?;
-        changes.cleared = self.cleared;
-        changes.is_bulk_load = self.bulk_load;
-        Ok((changes, checksum))
-    }
-
-    /// Returns the changed rows, inodes and entries, and how they change the checksums.
-    fn encode(&self, loaded: Option<RowEncoder>) -> Result<(Changes, ChecksumChange), RowsError> {
-        let mut changes = Changes::default();
-        changes.inodes.reserve(self.inodes.len());
-        changes.dentries.reserve(self.dentries.len());
-        let rows = self.inodes.len() + self.dentries.len() + self.raw.len();
-        let mut encoder = loaded.unwrap_or_else(|| RowEncoder::new(rows, !self.bulk_load));
-        for (&id, slot) in self.inodes.iter().filter(|(_, slot)| slot.changed()) {
-            let (before, now) = (slot.before.as_deref(), slot.now.as_deref());
-            encoder.replace(&keys::head(table::INODE, id), (before, now), keys::append)?;
-            let (before, now) = (before.and_then(Inode::large_acl), now.and_then(Inode::large_acl));
-            if before != now && !self.bulk_load {
-                encoder.replace(&keys::acl(id), (before, now), |acl, out| {
-                    keys::append(&acl.to_vec(), out)
-                })?;
-            }
-            changes.inodes.push((id, slot.now.clone().filter(|inode| !inode.lacks_large_acl())));
-        }
-        for (key, slot) in self.dentries.iter().filter(|(_, slot)| slot.changed()) {
-            encoder.replace(key, (slot.before.as_ref(), slot.now.as_ref()), keys::append)?;
-            let name = EntryName::from_slice(keys::dentry_name(key));
-            changes.dentries.extend(keys::dentry_parent(key).map(|id| (id, name, slot.now)));
-        }
-        for (key, slot) in self.raw.iter().filter(|(_, slot)| slot.changed()) {
-            encoder.replace(key, (slot.before.as_ref(), slot.now.as_ref()), append_raw)?;
-        }
-        changes.rows = encoder.rows;
-        Ok((changes, encoder.checksum))
+    /// Returns the rows that the commands have used, and those of [`Overlay::load`].
+    pub(super) fn end(self) -> (Slots, Option<RowEncoder>) {
+        (self.slots, self.loaded)
     }
 }
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use metafs_format::{Feature, Format};
 
 use crate::batch::Batch;
-use crate::batch::checksum::{RowEncoder, append_raw};
+use crate::batch::load::{Checked, check_rows};
 use crate::blocks::block_ids::{Counters, MIN_GAP};
 use crate::command::ImportChunk;
 use crate::error::{ErrorKind, Failure, FsError, RowsError};
@@ -53,9 +53,16 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             return fail(ErrorKind::Io, message);
         }
         let last_key = if chunk.sequence == 0 { &[][..] } else { &progress.last_key[..] };
-        let rows = check_rows(self.state.format, last_key, &chunk.rows)?;
+        let format = self.state.format;
+        // The end of the import reads rows of its own chunk.
+        let copies = chunk.finish.is_none() && !self.in_format_1 && format.has(MOVE_IN);
+        let (copied, rows) = check_rows(&chunk.rows, |position| {
+            let (key, value) = &chunk.rows[position];
+            let before = position.checked_sub(1).map_or(last_key, |before| &chunk.rows[before].0);
+            check_row(format, before, (key, value), copies)
+        })?;
         if !self.in_format_1 {
-            self.state.format.require(rows.iter().find_map(needs)).map_err(FsError::from)?;
+            format.require(rows.iter().find_map(|row| row.needs)).map_err(FsError::from)?;
         }
         let replacing = self.check_replacement(chunk)?;
         if let Some(expected) = chunk.finish {
@@ -68,11 +75,8 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
                 return fail(ErrorKind::Io, message);
             }
         }
-        // The end of the import reads rows of its own chunk.
-        let copies = chunk.finish.is_none() && !self.in_format_1 && self.state.format.has(MOVE_IN);
-        let mut copied = RowEncoder::new(rows.len(), false);
         self.overlay.start_bulk_load();
-        for (row, (key, value)) in rows.into_iter().zip(&chunk.rows) {
+        for (Imported { row, is_copied, .. }, (key, value)) in rows.into_iter().zip(&chunk.rows) {
             if **key == *keys::BLOCK_POOL_KEY {
                 self.forget_pool_history()?;
             }
@@ -80,10 +84,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             self.load_move_out(key, Some(value))?;
             self.load_policies(key, Some(value))?;
             self.count_row(&row, key);
-            // The keys ascend in an unused namespace, so only the root replaces a covered row.
-            if copies && keys::is_covered(key) && !matches!(row, Row::Inode(ROOT, _)) {
-                copied.replace(key, (None, Some(value)), append_raw)?;
-            } else {
+            if !is_copied {
                 self.import_row(row, key, value)?;
             }
         }
@@ -147,8 +148,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Whether no inode but the root was ever created.
     pub(crate) fn is_untouched(&self, root: &Inode) -> Result<bool, RowsError> {
-        let change = self.overlay.checksum_change()?.all;
-        self.state.is_untouched(root, self.state.checksum.wrapping_add(change))
+        self.state.is_untouched(root, self.overlay.checksums()?.all)
     }
 
     /// Derives the counters of the state from a row.
@@ -178,8 +178,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
 
     /// Computes the checksum of the namespace with `rows`.
     fn checksum_with(&mut self, rows: &[(Bytes, Bytes)]) -> Result<u128, Failure> {
-        let change = self.overlay.checksum_change()?.all;
-        let mut sum = self.state.checksum.wrapping_add(change);
+        let mut sum = self.overlay.checksums()?.all;
         let mut scratch = Vec::new();
         for (key, value) in rows.iter().filter(|(key, _)| keys::is_covered(key)) {
             // The root is the only covered row that an import can replace.
@@ -195,24 +194,33 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     }
 }
 
-/// Decodes rows, and checks that they are sorted and encoded exactly as this version does.
-fn check_rows(
+/// A checked row.
+struct Imported {
+    /// It lacks the inode if it is copied, so that the thread that has decoded that also frees it.
+    row: Row,
+    is_copied: bool,
+    needs: Option<Feature>,
+}
+
+/// Decodes a row, and checks that it follows the key `before` and is encoded exactly as this
+/// version does.
+fn check_row(
     format: Format,
-    last_key: &[u8],
-    rows: &[(Bytes, Bytes)],
-) -> Result<Vec<Row>, Failure> {
-    let mut last = last_key;
-    let mut decoded = Vec::with_capacity(rows.len());
-    for (key, value) in rows {
-        if **key <= *last {
-            let message = "The rows of the import are not in order".into();
-            return fail(ErrorKind::Io, message);
-        }
-        last = key;
-        match Row::decode(Origin::Export, format, key, Some(value)) {
-            Ok(row) => decoded.push(row),
-            Err(error) => return fail(ErrorKind::Io, format!("Invalid import: {error}")),
-        }
+    before: &[u8],
+    (key, value): (&[u8], &Bytes),
+    copies: bool,
+) -> Result<Checked<Imported>, Failure> {
+    if key <= before {
+        return fail(ErrorKind::Io, "The rows of the import are not in order".into());
     }
-    Ok(decoded)
+    let row = Row::decode(Origin::Export, format, key, Some(value))
+        .or_else(|error| fail(ErrorKind::Io, format!("Invalid import: {error}")))?;
+    let needs = needs(&row);
+    // The keys ascend in an unused namespace, so only the root replaces a covered row.
+    let is_copied = copies && keys::is_covered(key) && !matches!(row, Row::Inode(ROOT, _));
+    let row = match row {
+        Row::Inode(id, _) if is_copied => Row::Inode(id, None),
+        other => other,
+    };
+    Ok(Checked { is_copied, rest: Some(Imported { row, is_copied, needs }) })
 }

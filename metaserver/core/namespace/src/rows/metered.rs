@@ -8,6 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{Children, Rows};
+use crate::batch::checksum::Checksums;
 use crate::blocks::FileBlock;
 use crate::error::RowsError;
 use crate::inode::{Dentry, Inode};
@@ -132,6 +133,10 @@ impl<R: Rows + ?Sized> Rows for MeteredRows<'_, R> {
 
     fn settings(&self) -> Result<Cow<'_, Option<Arc<Settings>>>, RowsError> {
         self.rows.settings()
+    }
+
+    fn checksums(&self) -> Result<Checksums, RowsError> {
+        self.rows.checksums()
     }
 
     fn state(&self) -> Result<Cow<'_, State>, RowsError> {

@@ -5,6 +5,7 @@
 pub(crate) mod changes;
 pub(crate) mod map;
 pub mod memory;
+pub mod merge;
 pub(crate) mod metered;
 pub mod parallel;
 
@@ -17,6 +18,7 @@ use metafs_format::Form;
 
 use self::changes::RowChanges;
 use crate::acl::AclEntry;
+use crate::batch::checksum::Checksums;
 use crate::blocks::{BlockChanges, FileBlock};
 use crate::error::RowsError;
 use crate::inode::{Dentry, EntryName, Inode};
@@ -103,6 +105,10 @@ pub trait Rows {
 
     fn state(&self) -> Result<Cow<'_, State>, RowsError> {
         read_state(self).map(Cow::Owned)
+    }
+
+    fn checksums(&self) -> Result<Checksums, RowsError> {
+        Ok(Checksums::of(&*self.state()?))
     }
 }
 

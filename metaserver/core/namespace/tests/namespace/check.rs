@@ -9,8 +9,9 @@ use metafs_namespace::state::Lease;
 use metafs_namespace::undelete::{Deletion, KEPT_PARENT};
 use metafs_namespace::{Batch, Changes, Command, Format, MemoryRows, Op, Reply, View, read_state};
 
-/// Applies commands as one batch.
+/// Applies commands as one batch. Checks that a pipeline of small batches leaves the same rows.
 pub fn apply(rows: &mut MemoryRows, commands: &[Command]) -> Vec<Reply> {
+    let pipelined = (commands.len() > 1).then(|| crate::pipeline::apply(rows.clone(), commands));
     let mut batch = Batch::new(&*rows).expect("readable");
     let replies = commands
         .iter()
@@ -18,6 +19,9 @@ pub fn apply(rows: &mut MemoryRows, commands: &[Command]) -> Vec<Reply> {
         .collect();
     let changes = batch.finish().expect("encodable");
     rows.apply(changes);
+    if let Some(pipelined) = pipelined {
+        assert_eq!(pipelined, (rows.clone(), Vec::clone(&replies)));
+    }
     replies
 }
 

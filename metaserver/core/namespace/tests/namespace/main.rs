@@ -27,6 +27,7 @@ mod limits;
 mod model;
 mod move_in;
 mod move_out;
+mod pipeline;
 mod policies;
 mod random;
 mod restore;

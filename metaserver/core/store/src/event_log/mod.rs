@@ -6,6 +6,8 @@
 
 mod reclaim;
 
+use std::collections::VecDeque;
+
 use metafs_namespace::events::log::{EventExtent, PageReader, Recorder, Row, Tail};
 use metafs_namespace::keys::table;
 use metafs_namespace::{RowsError, keys};
@@ -37,11 +39,14 @@ fn error(reason: impl std::fmt::Display) -> RowsError {
 /// The event log: what the database has, and what is pending.
 pub(crate) struct EventLog {
     tail: Tail,
+    /// The extent in the database, once that has the `frozen` rows.
     stored: Option<EventExtent>,
+    /// The rows of the last write, which may not have ended.
+    frozen: VecDeque<Row>,
+    /// The last txid before these rows. The database certainly has it.
+    newest_written: Option<u64>,
     /// [`Tail::dropped_bytes`] when space was last reclaimed.
     reclaimed_bytes: u64,
-    /// The stored rows before this txid are deleted, and their space is to be reclaimed.
-    garbage_end: Option<u64>,
 }
 
 impl EventLog {
@@ -50,9 +55,10 @@ impl EventLog {
         let stored = row.map(|row| keys::decode::<EventExtent>(&EXTENT_KEY, &row)).transpose()?;
         Ok(Self {
             tail: Tail::after(stored.clone()),
+            frozen: VecDeque::new(),
+            newest_written: stored.as_ref().and_then(EventExtent::newest),
             stored,
             reclaimed_bytes: 0,
-            garbage_end: None,
         })
     }
 
@@ -89,10 +95,12 @@ impl EventLog {
         }
     }
 
-    /// Adds the pending changes to `write`.
-    pub fn write(&self, write: &mut WriteBatch) -> Result<(), RowsError> {
-        if let Some(end) = self.deletes_before() {
-            write.delete_range(row_key(0), row_key(end));
+    /// Moves the pending changes to `write`. Returns the range of keys whose space is to be
+    /// reclaimed after it. The database must have all earlier changes.
+    pub fn freeze(&mut self, write: &mut WriteBatch) -> Result<Option<[Vec<u8>; 2]>, RowsError> {
+        let deleted = self.deletes_before().map(|end| [row_key(0), row_key(end)]);
+        if let Some([first, end]) = &deleted {
+            write.delete_range(first, end);
         }
         for row in self.tail.rows(0) {
             write.put(row_key(row.last), &row.records);
@@ -102,31 +110,27 @@ impl EventLog {
             Some(extent) => write.put(EXTENT_KEY, keys::encode(extent)?),
             None => write.delete(EXTENT_KEY),
         }
-        Ok(())
-    }
-
-    /// Drops the pending changes, which the database now has.
-    pub fn set_written(&mut self) {
-        if self.frees_space() {
-            self.garbage_end = self.garbage_end.max(self.deletes_before());
+        let garbage = deleted.filter(|_| self.frees_space());
+        if garbage.is_some() {
             self.reclaimed_bytes = self.tail.dropped_bytes();
         }
+        self.newest_written = self.newest_stored().filter(|_| !self.tail.is_replaced());
         self.stored = self.tail.extent().cloned();
-        self.tail.mark_stored();
+        self.frozen = self.tail.take_rows();
+        Ok(garbage)
     }
 
-    /// Returns the range of keys whose space is to be reclaimed, once.
-    pub fn take_garbage(&mut self) -> Option<[Vec<u8>; 2]> {
-        self.garbage_end.take().map(|end| [row_key(0), row_key(end)])
+    fn newest_stored(&self) -> Option<u64> {
+        self.stored.as_ref().and_then(EventExtent::newest)
     }
 
     /// Captures the rows from the txid `from` on, so that they can be read without a lock.
     pub fn capture<'a>(&self, db: &'a DB, from: u64) -> Captured<'a> {
-        let newest = self.stored.as_ref().and_then(EventExtent::newest);
-        let is_stored = !self.tail.is_replaced() && newest >= Some(from);
+        let continues = !self.tail.is_replaced();
+        let frozen = self.frozen.iter().filter(|row| continues && row.last >= from);
         Captured {
-            stored: is_stored.then(|| db.snapshot()),
-            pending: self.tail.rows(from).cloned().collect(),
+            stored: (continues && self.newest_written >= Some(from)).then(|| db.snapshot()),
+            pending: frozen.chain(self.tail.rows(from)).cloned().collect(),
         }
     }
 }

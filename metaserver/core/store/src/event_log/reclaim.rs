@@ -11,16 +11,17 @@ use parking_lot::Mutex;
 use rocksdb::CompactOptions;
 
 use crate::database::Database;
+use crate::write::Write;
 
-/// A database, and the first and the last key to compact.
-type Job = (Arc<Database>, [Vec<u8>; 2]);
+/// A database, the first and the last key to compact, and the write that deletes them.
+type Job = (Arc<Database>, [Vec<u8>; 2], Write);
 
 /// Compacts ranges of keys in a thread, which starts with the first range.
 #[derive(Default)]
 pub(crate) struct Reclaimer(Mutex<Option<(Sender<Job>, JoinHandle<()>)>>);
 
 impl Reclaimer {
-    pub fn compact(&self, database: Arc<Database>, range: [Vec<u8>; 2]) {
+    pub fn compact(&self, database: Arc<Database>, range: [Vec<u8>; 2], after: Write) {
         let mut worker = self.0.lock();
         if worker.is_none() {
             let (jobs, queue) = channel();
@@ -31,7 +32,7 @@ impl Reclaimer {
             }
         }
         if let Some((jobs, _)) = &*worker {
-            let _ = jobs.send((database, range));
+            let _ = jobs.send((database, range, after));
         }
     }
 
@@ -52,7 +53,10 @@ impl Drop for Reclaimer {
     }
 }
 
-fn compact((database, [first, last]): Job) {
+fn compact((database, [first, last], write): Job) {
+    if write.wait().is_err() {
+        return;
+    }
     let mut options = CompactOptions::default();
     options.set_exclusive_manual_compaction(false);
     database.db().compact_range_opt(Some(first), Some(last), &options);

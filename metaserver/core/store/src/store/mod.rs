@@ -1,12 +1,13 @@
 //! The state machine: owns the database and the cache.
 //!
-//! One thread at a time applies log entries. It computes the changes of a batch, adds them to the
-//! cache and to the pending rows, and then replaces what is [`Published`]. Queries, Raft and health
-//! probes read only that, so neither a batch nor a write to RocksDB stops them.
+//! [`apply`] computes the changes of a batch of log entries, adds them to the cache and to the
+//! pending rows, and then replaces what is [`Published`]. Queries, Raft and health probes read only
+//! that, so neither a batch nor a write to RocksDB stops them.
 //!
 //! The database has no write-ahead log, because the Raft log serves as one: rows are durable only
 //! after a flush, and log entries are kept until then.
 
+mod apply;
 mod batch;
 mod cache_control;
 mod events;
@@ -22,7 +23,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
 
 use arc_swap::ArcSwap;
 use metafs_consensus::corruption::is_corrupt;
@@ -36,30 +36,36 @@ use metafs_namespace::state::State;
 use metafs_namespace::{Restrictions, RowsError, Settings};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use prometheus_client::metrics::counter::Counter;
+use rayon_core::{ThreadPool, ThreadPoolBuilder};
 use rocksdb::checkpoint::Checkpoint;
 use rocksdb::{FlushOptions, Options};
 
 use self::published::Published;
 use crate::cache::Cache;
-use crate::current::{Current, index};
+use crate::current::Current;
 use crate::damage::Damage;
 use crate::database::{self, Database};
-use crate::disk::{Isolation, Misses, OnMiss};
+use crate::disk::Misses;
 use crate::event_log::Reclaimer;
+use crate::ingest::LoadLimits;
 use crate::options::{self, CacheSizes};
-use crate::rows::{SnapshotRows, io_error};
+use crate::rows::SnapshotRows;
 use crate::verify;
+use crate::write::Write;
 
 /// The storage of the state machine, shared by the apply thread, readers and snapshots.
 pub struct Store {
     root: PathBuf,
     options: Options,
-    /// Held to change `current` or the database. So while its owner holds the read lock of
-    /// `current`, no writer waits for that lock and keeps other readers out.
+    load_limits: LoadLimits,
+    /// Held to change `current`, and from the first command of a batch until it is published.
     writer: Mutex<()>,
     current: RwLock<Current>,
     /// Replaced under the write lock of `current`.
     published: ArcSwap<Published>,
+    /// One thread each. See [`apply`] and [`crate::write`].
+    publisher: ThreadPool,
+    row_writer: ThreadPool,
     cache: Cache,
     block_changes: Mutex<BlockChanges>,
     damage: Arc<Damage>,
@@ -107,6 +113,11 @@ fn mark_volume(volume: &Volume, state: &State) -> io::Result<()> {
     volume.identity.raise_format(state.format).map_err(io::Error::other)
 }
 
+fn start_thread(name: &'static str) -> io::Result<ThreadPool> {
+    let builder = ThreadPoolBuilder::new().num_threads(1).thread_name(move |_| name.into());
+    builder.build().map_err(io::Error::other)
+}
+
 /// Proves that the caller holds [`Store::writer`].
 type Writer<'a> = MutexGuard<'a, ()>;
 
@@ -115,8 +126,9 @@ impl Store {
     pub fn open(volume: Volume, sizes: CacheSizes) -> io::Result<Self> {
         let root = Identity::state_dir(volume.identity.dir());
         let options = options::database(sizes);
+        let load_limits = LoadLimits::new(sizes);
         let damage = Arc::<Damage>::default();
-        let current = Current::load(Database::open(&root, &options)?, &damage)?;
+        let current = Current::load(Database::open(&root, &options)?, &damage, load_limits)?;
         damage.attach(current.database.db());
         mark_volume(&volume, &current.version.counters)?;
         let cache = Cache::new(sizes.rows, sizes.spare);
@@ -128,9 +140,12 @@ impl Store {
             max_replies: sizes.replies,
             root,
             options,
+            load_limits,
             writer: Mutex::default(),
             current: RwLock::new(current),
             published: ArcSwap::from_pointee(published),
+            publisher: start_thread("publish")?,
+            row_writer: start_thread("write-rows")?,
             cache,
             block_changes: Mutex::default(),
             damage,
@@ -162,12 +177,9 @@ impl Store {
         &self,
         scan: impl FnOnce(&SnapshotRows<'_>) -> Result<T, E>,
     ) -> Result<T, E> {
-        let writer = self.writer.lock();
-        let (database, meta) =
-            self.write_pending(&writer, &|| {}).map_err(|e| RowsError::Storage(e.to_string()))?;
-        let mut rows = SnapshotRows::new(database.db(), &self.damage, index(&meta));
+        let (database, _) = self.write_pending().map_err(|e| RowsError::Storage(e.to_string()))?;
+        let mut rows = SnapshotRows::new(database.db(), &self.damage)?;
         rows.policies = self.policies();
-        drop(writer);
         scan(&rows)
     }
 
@@ -228,55 +240,9 @@ impl Store {
         self.volume.fatal.set(FatalReason::of(FatalReason::Apply, error));
     }
 
-    /// Applies as many entries as fit into one batch of the namespace.
-    fn apply_batch(
-        &self,
-        writer: &Writer<'_>,
-        entries: &[Entry],
-        time_limit: Option<Duration>,
-        pause: &dyn Fn(),
-    ) -> io::Result<Vec<Outcome>> {
-        let started = Instant::now();
-        let current = self.current.read();
-        let published = self.published.load_full();
-        // With a time limit, this is an async worker.
-        let on_miss = time_limit.map_or(OnMiss::Load, |_| OnMiss::Fail);
-        let rows = self.rows_of(&published, Isolation::Writer, on_miss);
-        let computed = batch::compute(&current, &rows, entries, time_limit, pause);
-        let computed = if rows.rows.stored.has_given_up() { None } else { computed? };
-        let Some(batch::Computed { outcomes, mut changes, events, last, membership }) = computed
-        else {
-            return Ok(Vec::new());
-        };
-        self.note_wait(rows.rows.stored.waited(), outcomes.len());
-        drop(rows);
-        let blocks = std::mem::take(&mut changes.blocks);
-        self.retry_cache_hits.inc_by(changes.retry_cache.hits);
-        self.retry_cache_updates.inc_by(changes.retry_cache.updates);
-        drop(current);
-        if let Some(state) = &changes.state {
-            mark_volume(&self.volume, state)?;
-        }
-        pause();
-
-        self.cache.publish(&changes);
-        let mut current = self.current.write();
-        current.add(changes, &events, last, membership).map_err(|e| io_error(&e))?;
-        self.publish(&current);
-        let frees_space = current.events.frees_space();
-        drop(current);
-
-        self.block_changes.lock().extend(blocks);
-        if frees_space && time_limit.is_none() {
-            self.write_pending(writer, pause)?;
-        }
-        self.volume.metrics.apply_seconds.observe(started.elapsed().as_secs_f64());
-        Ok(outcomes)
-    }
-
     /// Creates a checkpoint, which consists of hard links. Returns the database that it is of.
     fn link_files(&self, target: &Path) -> io::Result<Arc<Database>> {
-        let (database, _) = self.write_pending(&self.writer.lock(), &|| {})?;
+        let (database, _) = self.write_pending()?;
         Checkpoint::new(database.db())
             // 0: always flush first, since there is no write-ahead log to copy.
             .and_then(|c| c.create_checkpoint_with_log_size(target, 0))
@@ -285,27 +251,45 @@ impl Store {
         Ok(database)
     }
 
-    /// Writes the pending changes. Returns the database, and the state that it then has. Blocks.
-    fn write_pending(
-        &self,
-        _writer: &Writer<'_>,
-        pause: &dyn Fn(),
-    ) -> io::Result<(Arc<Database>, SnapshotMeta)> {
-        let written = self.current.read().write(pause).inspect_err(|e| self.fail(e))?;
-        if let Some(written) = written {
-            let mut current = self.current.write();
-            current.set_written(written);
-            self.publish(&current);
-            let garbage = current.events.take_garbage();
-            let database = current.database.clone();
-            drop(current);
+    /// Starts to write the pending changes, after the last write has ended. Blocks until then.
+    fn start_write(&self, _writer: &Writer<'_>) -> io::Result<()> {
+        self.last_write().wait()?;
+        let mut current = self.current.write();
+        if let Some(mut frozen) = current.freeze().inspect_err(|e| self.fail(e))? {
             // A compaction that meets damage makes RocksDB refuse all writes.
-            if let Some(range) = garbage.filter(|_| self.damage().is_none()) {
-                self.reclaimer.compact(database, range);
+            let garbage = frozen.garbage.take().filter(|_| self.damage().is_none());
+            current.write = Write::start(frozen, &self.row_writer, self.volume.fatal.clone());
+            if let Some(range) = garbage {
+                self.reclaimer.compact(current.database.clone(), range, current.write.clone());
             }
         }
+        self.publish(&current);
+        Ok(())
+    }
+
+    fn last_write(&self) -> Write {
+        self.current.read().write.clone()
+    }
+
+    /// Writes the pending changes. Returns the database, and a state that it then has at least.
+    ///
+    /// Blocks, but batches are applied meanwhile.
+    fn write_pending(&self) -> io::Result<(Arc<Database>, SnapshotMeta)> {
+        self.last_write().wait()?;
+        let writer = self.writer.lock();
+        self.start_write(&writer)?;
         let current = self.current.read();
-        Ok((current.database.clone(), current.meta.clone()))
+        let (write, written) =
+            (current.write.clone(), (current.database.clone(), current.meta.clone()));
+        drop((current, writer));
+        write.wait().map(|()| written)
+    }
+}
+
+/// The volume must stay locked while the database is open.
+impl Drop for Store {
+    fn drop(&mut self) {
+        let _ = self.last_write().wait();
     }
 }
 
@@ -315,20 +299,9 @@ impl StateMachine for Store {
         if self.stalled.get().is_some() {
             return Ok(entries.iter().map(|_| None).collect());
         }
-        let is_full = || self.current.read().is_full();
         let applied = match pace {
-            Pace::Blocking(pause) => {
-                let entries = self.read_entries_ahead(entries);
-                let writer = self.writer.lock();
-                if is_full() {
-                    self.write_pending(&writer, pause)?;
-                }
-                self.apply_batch(&writer, entries, None, pause)
-            }
-            Pace::Short(limit) => match self.writer.try_lock().filter(|_| !is_full()) {
-                Some(writer) => self.apply_batch(&writer, entries, Some(limit), &|| {}),
-                None => Ok(Vec::new()),
-            },
+            Pace::Blocking(pause) => self.apply_blocking(entries, pause),
+            Pace::Short(limit) => self.apply_short(entries, limit),
         };
         applied.inspect_err(|e| self.fail(e))
     }
@@ -346,7 +319,7 @@ impl StateMachine for Store {
     }
 
     fn flush(&self) -> io::Result<SnapshotMeta> {
-        let (database, meta) = self.write_pending(&self.writer.lock(), &|| {})?;
+        let (database, meta) = self.write_pending()?;
         let mut wait = FlushOptions::default();
         wait.set_wait(true);
         database.db().flush_opt(&wait).map_err(io::Error::other).inspect_err(|e| {
@@ -359,6 +332,8 @@ impl StateMachine for Store {
     /// A process that exits while RocksDB's background threads run may abort.
     fn close(&self) {
         self.warming.stop();
+        // A failure is reported already.
+        let _ = self.last_write().wait();
         let database = self.current.read().database.clone();
         database.db().cancel_all_background_work(true);
         self.reclaimer.finish();
@@ -396,7 +371,7 @@ impl StateMachine for Store {
             self.damage.record(self.current.read().database.db(), reason);
         }
         let new = Database::install(&self.root, dir, meta, &self.options)
-            .and_then(|database| Current::load(database, &self.damage))
+            .and_then(|database| Current::load(database, &self.damage, self.load_limits))
             .inspect_err(|error| {
                 // Openraft stops too, but would drop the mark.
                 if is_corrupt(error) {
@@ -405,6 +380,7 @@ impl StateMachine for Store {
             })?;
         mark_volume(&self.volume, &new.version.counters)?;
         let writer = self.writer.lock();
+        let _ = self.last_write().wait();
         let mut current = self.current.write();
         current.database.retire();
         let old = std::mem::replace(&mut *current, new);

@@ -40,6 +40,11 @@ impl Recorder {
         Self { max_bytes, steps: Vec::new(), records: Vec::new() }
     }
 
+    /// Starts the batch after this one.
+    pub fn next_batch(&self) -> Self {
+        Self { max_bytes: self.max_bytes, steps: Vec::new(), records: Vec::new() }
+    }
+
     /// Takes the events of the log entry `index`, which `batch` has just applied.
     ///
     /// `is_gap`: the namespace may have changed in ways that no events describe.

@@ -9,7 +9,7 @@ use super::{EventExtent, Recorder, Row};
 /// space returns later.
 const MAX_ROW_BYTES: usize = 4000;
 
-/// The extent of the event log, and the rows that were added since [`Tail::mark_stored`].
+/// The extent of the event log, and the rows that were added since [`Tail::take_rows`].
 #[derive(Debug, Default)]
 pub struct Tail {
     extent: Option<EventExtent>,
@@ -67,10 +67,10 @@ impl Tail {
         }
     }
 
-    /// Forgets the rows, which the caller has stored.
-    pub fn mark_stored(&mut self) {
-        self.rows.clear();
+    /// Removes the rows, which the caller must store.
+    pub fn take_rows(&mut self) -> VecDeque<Row> {
         (self.bytes, self.is_replaced) = (0, false);
+        std::mem::take(&mut self.rows)
     }
 
     fn replace(&mut self, extent: Option<EventExtent>) {

@@ -44,7 +44,9 @@ fn a_query_in_memory_and_a_batch_do_not_wait_for_each_other() {
 fn a_query_in_memory_has_no_result_if_it_meets_a_later_batch_in_the_database() {
     let dir = TempDir::new().unwrap();
     let store = with_a_file(&dir);
-    let write = || store.write_pending(&store.writer.lock(), &|| {}).unwrap();
+    let write = || store.write_pending().unwrap();
+    write();
+    // Only the next write or batch drops the written rows from memory.
     write();
     let overtaken = |rows: &dyn Rows| {
         apply(&store, vec![chmod(0o600)]);
@@ -97,7 +99,7 @@ fn cached_reads_equal_uncached_ones_while_another_thread_applies_and_writes() {
                     apply(&store, ops.to_vec());
                 }
                 if number % 7 == 0 {
-                    store.write_pending(&store.writer.lock(), &|| {}).unwrap();
+                    store.write_pending().unwrap();
                 }
             }
             is_done.store(true, Ordering::Relaxed);

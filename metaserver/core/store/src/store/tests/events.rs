@@ -55,6 +55,8 @@ fn stored_bytes(store: &Store) -> usize {
 enum Then {
     Nothing,
     Write,
+    /// It starts a write, which ends only after the next batch.
+    SlowWrite,
     /// It loses what it has not flushed, and replays the log.
     Restart,
     /// A new member gets its state as a snapshot of Raft.
@@ -74,8 +76,10 @@ fn any_op() -> impl Strategy<Value = Op> {
 }
 
 fn batches() -> impl Strategy<Value = Vec<(usize, Then)>> {
-    use Then::{Nothing, Restart, Snapshot, Write};
-    let then = prop::sample::select(&[Nothing, Nothing, Write, Write, Write, Restart, Snapshot]);
+    use Then::{Nothing, Restart, SlowWrite, Snapshot, Write};
+    let then = prop::sample::select(&[
+        Nothing, Nothing, Write, Write, SlowWrite, SlowWrite, Restart, Snapshot,
+    ]);
     prop::collection::vec((1..20_usize, then), 8)
 }
 
@@ -87,18 +91,24 @@ proptest! {
         ops in prop::collection::vec(any_op(), 160),
         batches in batches(),
         page_events in 1..30_usize,
+        pipelined in 1..20_usize,
     ) {
         let (log, dir) = (log(MAX_BYTES, ops), TempDir::new().unwrap());
         let (steady, mut volume) = (open(&dir.path().join("steady")), dir.path().join("first"));
         let (mut member, mut done) = (open(&volume), 0);
+        let mut held = None;
         for (length, then) in batches {
             let batch = &log[done..done + length];
             batch.chunks(1).for_each(|one| drop(steady.apply_all(one).unwrap()));
-            member.apply_all(batch).unwrap();
+            member.apply_with(batch, Some(pipelined)).unwrap();
             done += length;
+            if let Some(_held) = held.take() {
+                prop_assert_eq!(read_all(&member, page_events), read_all(&steady, usize::MAX));
+            }
             match then {
                 Then::Nothing => {}
-                Then::Write => drop(member.write_pending(&member.writer.lock(), &|| {}).unwrap()),
+                Then::Write => drop(member.write_pending().unwrap()),
+                Then::SlowWrite => held = Some(start_held_write(&member)),
                 Then::Restart => {
                     drop(member);
                     member = open(&volume);
@@ -115,6 +125,7 @@ proptest! {
             }
             prop_assert_eq!(read_all(&member, page_events), read_all(&steady, usize::MAX));
         }
+        drop(held);
         let bound = member.event_bytes().map_or(0, |bytes| bytes as usize + 4000);
         prop_assert!(stored_bytes(&member) <= bound);
     }
@@ -130,7 +141,7 @@ fn a_reader_gets_each_event_once_while_rows_are_written() {
         let writer = scope.spawn(|| {
             for batch in log[2..].chunks(3) {
                 store.apply_all(batch).unwrap();
-                store.write_pending(&store.writer.lock(), &|| {}).unwrap();
+                store.write_pending().unwrap();
             }
         });
         let mut last = start;

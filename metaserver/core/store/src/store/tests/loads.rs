@@ -56,7 +56,7 @@ impl Load {
             self.model.apply(batch.finish().unwrap());
             self.store.apply_all(&[entry(self.index, op)]).unwrap();
         }
-        self.store.write_pending(&self.store.writer.lock(), &|| {}).unwrap();
+        self.store.write_pending().unwrap();
     }
 
     fn path(&self) -> PathBuf {

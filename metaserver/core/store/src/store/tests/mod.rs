@@ -9,6 +9,7 @@ mod loads;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, ControlFlow};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use metafs_consensus::types::CommandBytes;
@@ -27,6 +28,8 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::command::{self, CommandResult};
+use crate::current::index;
+use crate::disk::OnMiss;
 use crate::reply_packs;
 
 fn open(dir: &Path) -> Store {
@@ -36,9 +39,22 @@ fn open(dir: &Path) -> Store {
 impl Store {
     /// Applies all entries, and returns the replies to the commands among them.
     fn apply_all(&self, entries: &[Entry]) -> io::Result<Vec<CommandResult>> {
+        self.apply_with(entries, None)
+    }
+
+    /// With `pipelined`, the entries pass through the pipeline in batches of that size.
+    fn apply_with(
+        &self,
+        entries: &[Entry],
+        pipelined: Option<usize>,
+    ) -> io::Result<Vec<CommandResult>> {
         let mut outcomes = Vec::new();
         while outcomes.len() < entries.len() {
-            outcomes.extend(self.apply(&entries[outcomes.len()..], Pace::Blocking(&|| {}))?);
+            let rest = &entries[outcomes.len()..];
+            outcomes.extend(match pipelined {
+                Some(size) => self.apply_pipelined(&self.writer.lock(), rest, size, &|| {})?,
+                None => self.apply(rest, Pace::Blocking(&|| {}))?,
+            });
         }
         Ok(outcomes
             .into_iter()
@@ -46,6 +62,15 @@ impl Store {
             .map(|reply| crate::reply::unpack(reply).unwrap())
             .collect())
     }
+}
+
+/// Starts a write of the pending rows, which RocksDB gets only once the result is dropped.
+fn start_held_write(store: &Store) -> std::sync::mpsc::Sender<()> {
+    let (hold, released) = std::sync::mpsc::channel();
+    store.last_write().wait().unwrap();
+    store.row_writer.spawn(move || _ = released.recv());
+    store.start_write(&store.writer.lock()).unwrap();
+    hold
 }
 
 fn entry(index: u64, op: Op) -> Entry {
@@ -177,6 +202,8 @@ proptest! {
         sizes in prop::collection::vec(1usize..12, 1..30),
         reopen_at in prop::collection::btree_set(0usize..30, 0..3),
         snapshot_at in prop::collection::btree_set(0usize..15, 0..5),
+        freeze_at in prop::collection::btree_set(0usize..15, 0..8),
+        pipelined in prop::option::of(1usize..4),
     ) {
         let dir = TempDir::new().unwrap();
         let mut store = open(dir.path());
@@ -191,7 +218,8 @@ proptest! {
             }
             let (batch, after) = rest.split_at((*size).min(rest.len()));
             rest = after;
-            let outcomes = store.apply_all(batch).unwrap();
+            let held = freeze_at.contains(&step).then(|| start_held_write(&store));
+            let outcomes = store.apply_with(batch, pipelined).unwrap();
             // The model applies each command as its own batch.
             for (entry, outcome) in batch.iter().zip(outcomes) {
                 let EntryPayload::Normal(command) = &entry.payload else { unreachable!() };
@@ -202,6 +230,11 @@ proptest! {
                 history.push(model.rows.clone());
                 prop_assert_eq!(outcome, reply);
             }
+            if held.is_some() {
+                prop_assert_eq!(&store.read(all_rows), &model.rows);
+                cached_reads::compare(&store);
+            }
+            drop(held);
             if reopen_at.contains(&step) {
                 let flushed = store.flush().unwrap();
                 prop_assert_eq!(flushed.last_log_id, batch.last().map(|e| e.log_id));
@@ -256,6 +289,23 @@ fn reply_of_format_1_answers_a_retry_after_each_restart() {
         store.flush().unwrap();
         assert_eq!(store.with_snapshot(|rows| rows.get(&key)).unwrap(), None);
     }
+}
+
+#[test]
+fn a_missing_pack_is_an_error_in_the_pipeline_too() {
+    let dir = TempDir::new().unwrap();
+    let store = open(dir.path());
+    let call = CallId { client: [9; 16], call: 5 };
+    let op =
+        Op::AtMostOnce(call, Settings::default().caller("hdfs"), create("/f".into(), "a".into()));
+    store.apply_all(&[entry(0, Op::SetSettings(Box::default())), entry(1, op.clone())]).unwrap();
+    let (database, _) = store.write_pending().unwrap();
+    let mut deletion = rocksdb::WriteBatch::default();
+    deletion.delete_range([keys::table::STORAGE, b'r'], [keys::table::STORAGE, b's']);
+    database.db().write(deletion).unwrap();
+    let entries = [entry(2, Op::RestartLeases), entry(3, Op::RestartLeases), entry(4, op)];
+    let error = store.apply_with(&entries, Some(1)).unwrap_err();
+    assert!(error.to_string().contains("a pack is missing"), "{error}");
 }
 
 #[test]
@@ -332,13 +382,52 @@ fn readers_see_whole_batches_while_the_apply_thread_pauses() {
         let count = || store.read(|rows| View::new(rows).unwrap().totals().unwrap().files);
         seen.lock().push(std::thread::scope(|threads| threads.spawn(count).join().unwrap()));
     };
-    // The first batch fills the pending rows, so the second one writes them.
-    store.apply(&creates(1..=3000), Pace::Blocking(&pause)).unwrap();
-    store.apply(&creates(3001..=3001), Pace::Blocking(&pause)).unwrap();
+    store.apply_pipelined(&store.writer.lock(), &creates(1..=3000), 1000, &pause).unwrap();
     let seen = seen.into_inner();
-    let pauses = |files| seen.iter().filter(|found| **found == files).count();
-    assert!(pauses(0) > 100 && pauses(3000) > 10);
-    assert_eq!(pauses(0) + pauses(3000), seen.len());
+    assert!(seen.len() > 100 && seen.is_sorted() && seen.iter().all(|files| files % 1000 == 0));
+    assert!(seen.contains(&0) && seen.last() >= Some(&1000));
+}
+
+#[test]
+fn many_entries_give_the_same_rows_at_once_as_one_by_one() {
+    let caller = Settings::default().caller("hdfs");
+    let op = |index: u64| {
+        let call = CallId { client: [9; 16], call: (index % 2900) as i32 };
+        Op::AtMostOnce(
+            call,
+            caller.clone(),
+            create(format!("/{}/{}", index % 7, index % 2500), "a".into()),
+        )
+    };
+    let mut entries = vec![entry(0, Op::SetSettings(Box::default()))];
+    entries.extend((1..=3000).map(|index| entry(index, op(index))));
+    let results = [1, entries.len()].map(|size| {
+        let dir = TempDir::new().unwrap();
+        let store = open(dir.path());
+        let replies = entries.chunks(size).flat_map(|part| store.apply_all(part).unwrap());
+        let replies = Vec::from_iter(replies);
+        store.last_write().wait().unwrap();
+        assert!(store.current.read().database.is_ahead_of(None), "the pending rows were full");
+        (replies, store.with_snapshot(|rows| Ok::<_, RowsError>(all_rows(rows))).unwrap())
+    });
+    assert!(results[0] == results[1]);
+}
+
+#[test]
+fn after_a_failed_write_the_node_stops_and_no_later_rows_are_written() {
+    let dir = TempDir::new().unwrap();
+    let store = open(dir.path());
+    let database = store.current.read().database.clone();
+    store.apply_all(&[entry(0, Op::SetSettings(Box::default()))]).unwrap();
+    let extent_key = [keys::table::STORAGE, b'T'];
+    database.db().put(extent_key, "no extent").unwrap();
+    assert!(store.flush().unwrap_err().to_string().contains("change log"));
+    assert!(matches!(store.volume.fatal.reason(), Some(FatalReason::Apply(_))));
+    database.db().delete(extent_key).unwrap();
+    store.apply_all(&[entry(1, Op::RestartLeases)]).unwrap();
+    assert!(store.flush().is_err());
+    assert_eq!(database.meta().unwrap().last_log_id, None);
+    assert!(store.read(|rows| rows.inode(ROOT)).unwrap().is_some());
 }
 
 #[test]
