@@ -16,8 +16,11 @@ use super::{Store, Writer, mark_volume};
 use crate::disk::{Isolation, OnMiss};
 use crate::rows::io_error;
 
-/// Number of entries of a batch in the pipeline. They take far longer than a switch of threads.
-const PIPELINED: usize = 64;
+/// The least entries of a batch in the pipeline. They take far longer than a switch of threads.
+const MIN_PIPELINED: usize = 32;
+
+/// More entries are cut into so many batches. Nothing runs beside the commit of the last one.
+const BATCHES: usize = 8;
 
 fn decode(entries: &[Entry]) -> Vec<Decoded> {
     entries.iter().map(Decoded::new).collect()
@@ -32,9 +35,10 @@ impl Store {
     ) -> io::Result<Vec<Outcome>> {
         let entries = self.read_entries_ahead(entries);
         let writer = self.writer.lock();
+        let size = entries.len().div_ceil(BATCHES).max(MIN_PIPELINED);
         // A load would end the pipeline at once, after the next entries were decoded in vain.
-        let outcomes = if entries.len() >= 2 * PIPELINED && !Decoded::new(&entries[0]).is_load() {
-            self.apply_pipelined(&writer, entries, PIPELINED, pause)?
+        let outcomes = if entries.len() >= 2 * size && !Decoded::new(&entries[0]).is_load() {
+            self.apply_pipelined(&writer, entries, size, pause)?
         } else {
             self.apply_batch(&writer, entries, None, pause)?
         };
