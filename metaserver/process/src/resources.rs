@@ -165,11 +165,14 @@ impl Resources {
             + caches.replies * BYTES_PER_REPLY
             + (clients.connections * UNRESERVED_MEMORY + clients.memory) as u64;
         let free = self.budget.saturating_sub(reserve).saturating_sub(replica_map.claim());
+        // The least sizes leave half of the budget. They give way to a replica map that needs more.
+        let excess = replica_map.claim().saturating_sub(self.budget / 2);
+        let least = caches.rows - excess.min(caches.rows / 2);
         // The allocator needs more than the cache counts.
-        (free / 8 * 7).max(caches.rows)
+        (free / 8 * 7).max(least)
     }
 
-    /// The caches always get a quarter of a large budget, and the retry cache up to a sixteenth.
+    /// The caches get a quarter of a large budget, and the retry cache up to a sixteenth.
     fn least_caches(self) -> CacheSizes {
         let Self { open_files, memory: _, budget, cores } = self;
         let default = CacheSizes::DEFAULT;
@@ -371,7 +374,13 @@ mod tests {
         let large_files = ReplicaMapSize { length: 100_000_000 << 27, ..of_files(1000) };
         assert_eq!(server.for_rows(large_files), expected);
         let absurd = ReplicaMapSize { bytes: u64::MAX, files: u64::MAX, length: u64::MAX };
-        assert_eq!(server.for_rows(absurd), 3 * GIB);
+        assert_eq!(server.for_rows(absurd), 3 * GIB / 2);
+    }
+
+    #[test]
+    fn the_least_size_of_the_cache_gives_way_to_a_large_replica_map() {
+        let rows = |files| with(GIB, true).for_rows(of_files(files)) >> 20;
+        assert_eq!([12_000_000, 14_000_000, 20_000_000].map(rows), [192, 143, 96]);
     }
 
     #[test]
