@@ -17,6 +17,7 @@ use metafs_consensus::set_aside;
 use metafs_consensus::types::{LogId, SnapshotMeta, StoredMembership};
 use metafs_namespace::keys::table;
 use openraft::LogIdOptionExt;
+use parking_lot::Mutex;
 use rocksdb::{DB, Options, WriteBatch};
 
 use crate::damage;
@@ -36,6 +37,9 @@ pub struct Database {
     dir: Directory,
     /// The index after the last entry whose write has begun. 0: none since the database was opened.
     written_below: AtomicU64,
+    /// Held to ingest files. A snapshot that is taken meanwhile could see their rows, but the former
+    /// applied index, because the rows get the sequence number 0.
+    pub ingesting: Mutex<()>,
 }
 
 struct Directory {
@@ -135,7 +139,7 @@ impl Database {
         options.set_disable_auto_compactions(damage::forbids_compactions(&path));
         let db = DB::open(&options, &path).map_err(|e| context(&path, io::Error::other(e)))?;
         let dir = Directory { path, obsolete: AtomicBool::new(false) };
-        Ok(Self { db, dir, written_below: AtomicU64::new(0) })
+        Ok(Self { db, dir, written_below: AtomicU64::new(0), ingesting: Mutex::default() })
     }
 
     pub fn db(&self) -> &DB {

@@ -116,9 +116,6 @@ impl Files {
 
     /// Moves the files into the database, durably.
     pub fn ingest(self, db: &DB) -> Result<(), Error> {
-        // Without any snapshot, the files would get the sequence number 0. One that is taken during
-        // this call would then see their rows, but the former applied index.
-        let _snapshot = db.snapshot();
         let mut options = IngestExternalFileOptions::default();
         options.set_move_files(true);
         db.ingest_external_file_opts(&options, self.0.iter().collect())

@@ -89,7 +89,10 @@ impl Frozen {
         let rows = self.rows.all();
         if self.load.is_some_and(|limits| extent.is_none() && limits.has_room(db)) {
             match Files::write(db, &rows, &self.others) {
-                Ok(files) => return files.ingest(db).map_err(unwritable),
+                Ok(files) => {
+                    let _ingesting = self.database.ingesting.lock();
+                    return files.ingest(db).map_err(unwritable);
+                }
                 Err(error) => {
                     tracing::warn!(%error, "cannot write table files; using the memtable")
                 }

@@ -178,7 +178,9 @@ impl Store {
         scan: impl FnOnce(&SnapshotRows<'_>) -> Result<T, E>,
     ) -> Result<T, E> {
         let (database, _) = self.write_pending().map_err(|e| RowsError::Storage(e.to_string()))?;
+        let ingesting = database.ingesting.lock();
         let mut rows = SnapshotRows::new(database.db(), &self.damage)?;
+        drop(ingesting);
         rows.policies = self.policies();
         scan(&rows)
     }

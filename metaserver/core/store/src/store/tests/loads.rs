@@ -85,6 +85,16 @@ fn a_sorted_load_is_durable_at_once_and_with_all_earlier_entries() {
     load.assert_durable(8, &load.model);
 }
 
+/// RocksDB would rewrite a file with another number.
+#[test]
+fn the_files_of_a_load_get_the_sequence_number_0() {
+    let mut load = Load::begin();
+    load.write([step(1, contents(0..5000))]);
+    let database = load.store.current.read().database.clone();
+    let files = database.db().property_value("rocksdb.sstables").unwrap().unwrap();
+    assert!(files.contains("[0 .. 0]"), "{files}");
+}
+
 #[test]
 fn a_chunk_of_an_import_is_a_sorted_load() {
     let mut load = Load::empty();
