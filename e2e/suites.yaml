@@ -590,7 +590,7 @@ campaigns:
     options: '[--files N] [--datanodes N] [--racks N] [--memory SIZE] [--delay-us N] [OPTION...]'
     short:
       - --files 200000 --datanodes 100 --racks 10 --memory 32Mi --heartbeat-seconds 2 --seconds 8
-      - --files 4000000 --datanodes 100 --racks 50 --memory 512Mi --heartbeat-seconds 2 --seconds 8 --slow-seconds 10
+      - --files 4000000 --datanodes 1000 --racks 500 --heartbeat-seconds 4 --seconds 8 --slow-seconds 10
     run: soak_bench soak "$@"
   - name: timeouts
     options: '[flood | disk | leases | du]...'

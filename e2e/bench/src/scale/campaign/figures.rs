@@ -59,14 +59,16 @@ impl Phase {
 }
 
 /// Fails if a server has ever had more resident memory than its `budget`, although that suffices by
-/// the sizing page: it is at least 512 MiB, and the locations of blocks take at most 40% of it.
+/// the sizing page: the locations of blocks take at most 40% of it, and leave 900 MiB.
 pub async fn check_memory(cluster: &Cluster, budget: u64) -> anyhow::Result<()> {
     for server in cluster.servers() {
         let peak = procfs::peak_resident(server.pid().context("a server does not run")?)?;
-        let locations = server.metric("metafs_blocks_memory_bytes").await?;
-        let suffices = budget >= 512 << 20 && locations <= 0.4 * budget as f64;
-        eprintln!("  {} has had at most {} of {} MiB", server.name(), peak >> 20, budget >> 20);
-        ensure!(peak <= budget || !suffices, "{} has exceeded its memory", server.name());
+        let locations = server.metric("metafs_blocks_memory_bytes").await? as u64;
+        let suffices = locations <= budget / 5 * 2 && locations + (900 << 20) <= budget;
+        let remark = if suffices { "" } else { ", which is too little for its blocks" };
+        let name = server.name();
+        eprintln!("  {name} has had at most {} of {} MiB{remark}", peak >> 20, budget >> 20);
+        ensure!(peak <= budget || !suffices, "{name} has exceeded its memory");
     }
     Ok(())
 }
