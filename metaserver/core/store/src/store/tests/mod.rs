@@ -392,15 +392,15 @@ fn readers_see_whole_batches_while_the_apply_thread_pauses() {
 fn many_entries_give_the_same_rows_at_once_as_one_by_one() {
     let caller = Settings::default().caller("hdfs");
     let op = |index: u64| {
-        let call = CallId { client: [9; 16], call: (index % 2900) as i32 };
+        let call = CallId { client: [9; 16], call: (index % 4900) as i32 };
         Op::AtMostOnce(
             call,
             caller.clone(),
-            create(format!("/{}/{}", index % 7, index % 2500), "a".into()),
+            create(format!("/{}/{}", index % 7, index % 4200), "a".into()),
         )
     };
     let mut entries = vec![entry(0, Op::SetSettings(Box::default()))];
-    entries.extend((1..=3000).map(|index| entry(index, op(index))));
+    entries.extend((1..=5000).map(|index| entry(index, op(index))));
     let results = [1, entries.len()].map(|size| {
         let dir = TempDir::new().unwrap();
         let store = open(dir.path());
