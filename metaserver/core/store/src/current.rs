@@ -25,8 +25,8 @@ use crate::write::{Frozen, Write};
 /// Number of rows after which waiting readers get the filter of names.
 const ROWS_PER_STEP: usize = 512;
 
-/// Whether a batch is a part of a base backup or of an import that suits [`crate::ingest`]: many small
-/// rows in order.
+/// Whether a batch is a part of a base backup or of an import that suits [`crate::ingest`]: many
+/// small rows in order.
 fn is_sorted_load(changes: &Changes) -> bool {
     const MIN_ROWS: usize = 512;
     // Large values belong into blob files.
@@ -46,8 +46,8 @@ pub(crate) struct Current {
     pub meta: SnapshotMeta,
     pub events: EventLog,
     changed_keys: PendingKeys,
-    /// The pending rows of the last write. Queries may still read them, so they are emptied only at
-    /// the next one. New memory would cost a twentieth of the time of applying.
+    /// The rows of the last write. Queries may still read them, so they are emptied only at the
+    /// next one. New memory would cost a twentieth of the time of applying.
     spare: Option<Pending>,
     /// Whether the pending rows have a sorted load, and all since then can be ingested with it.
     is_loading: bool,

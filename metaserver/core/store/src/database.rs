@@ -37,8 +37,8 @@ pub struct Database {
     dir: Directory,
     /// The index after the last entry whose write has begun. 0: none since the database was opened.
     written_below: AtomicU64,
-    /// Held to ingest files. A snapshot that is taken meanwhile could see their rows, but the former
-    /// applied index, because the rows get the sequence number 0.
+    /// Held to ingest files. A snapshot that is taken meanwhile could see their rows with the
+    /// former applied index, because the rows get the sequence number 0.
     pub ingesting: Mutex<()>,
 }
 

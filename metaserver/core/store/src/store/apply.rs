@@ -5,11 +5,12 @@
 //! `docs/adr/0023-apply-thread.md`.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use metafs_consensus::types::{Entry, Outcome};
-use metafs_namespace::Layered;
 use metafs_namespace::events::log::Recorder;
+use metafs_namespace::{Layer, Layered};
 
 use super::batch::{self, Computed, Decoded, Start};
 use super::{Store, Writer, mark_volume};
@@ -100,7 +101,11 @@ impl Store {
         let mut parts = entries.chunks(size);
         let mut start = self.start_of_batch();
         let mut decoded = decode(parts.next().unwrap_or_default());
-        let (mut earlier, mut layer, mut used) = (None, None, None);
+        // The batch before the current one, and the rows that it has left.
+        let mut earlier: Option<Computed> = None;
+        let mut layer: Option<Arc<Layer>> = None;
+        // What that batch has read. Freeing it takes time too, so the other thread does that.
+        let mut used: Option<(Vec<Decoded>, Option<Arc<Layer>>)> = None;
         loop {
             let published = self.published.load_full();
             let below = self.rows_of(&published, Isolation::Writer, OnMiss::Load);
@@ -110,7 +115,6 @@ impl Store {
                 scope.spawn(|_| {
                     let committed = earlier.take().map_or(Ok(()), |it| self.commit(writer, it));
                     next = committed.map(|()| decode(parts.next().unwrap_or_default()));
-                    // Freeing memory takes time too.
                     drop(used.take());
                 });
                 let (entries, outcomes) = (decoded.iter(), &mut outcomes);
@@ -133,7 +137,9 @@ impl Store {
             }
             used = Some((decoded, layer));
             start = computed.start_of_next();
-            (decoded, earlier, layer) = (next, Some(computed), next_layer);
+            earlier = Some(computed);
+            layer = next_layer;
+            decoded = next;
         }
     }
 
