@@ -351,10 +351,11 @@ impl Session<'_> {
             return Err(invalid("part of a snapshot that was not started"));
         };
         if frame.kind == request::SNAPSHOT_FINISH {
-            let incoming = server.snapshots.take(transfer).await?;
+            let machine = server.machine.clone();
+            let verification = server.snapshots.lock(transfer).await?.verification(machine)?;
+            let incoming = server.snapshots.verify(transfer, verification).await?;
             let vote = Vote::from(incoming.vote());
-            let received = incoming.finish(server.machine.clone()).await?;
-            return install(&server.raft, vote, received).await.map(Some);
+            return install(&server.raft, vote, incoming.finish()?).await.map(Some);
         }
         let mut incoming = server.snapshots.lock(transfer).await?;
         match frame.kind {

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
+use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard, oneshot};
 use tokio::time::Instant;
 
 use super::receive::Incoming;
@@ -23,7 +23,10 @@ pub struct Inbox(Mutex<State>);
 struct State {
     newest: Transfer,
     incoming: Option<Incoming>,
+    /// `None` also during a verification, which may take longer than a snapshot is kept.
     last_use: Option<Instant>,
+    /// Dropping this ends the verification.
+    verifying: Option<oneshot::Sender<()>>,
 }
 
 /// Identifies a transfer. A connection can break silently, so the next one does not wait for its
@@ -48,6 +51,7 @@ impl Inbox {
     pub async fn begin(&self, context: &Arc<Context>, manifest: Manifest) -> io::Result<Transfer> {
         let mut state = self.0.lock().await;
         state.newest.0 += 1;
+        state.verifying = None;
         state.last_use = Some(Instant::now());
         let incoming = match state.incoming.take() {
             Some(former) => former.restart(manifest).await?,
@@ -60,6 +64,30 @@ impl Inbox {
     pub async fn lock(&self, transfer: Transfer) -> io::Result<MappedMutexGuard<'_, Incoming>> {
         MutexGuard::try_map(self.0.lock().await, |state| state.of(transfer))
             .map_err(|_| superseded())
+    }
+
+    /// Runs the `verification` of a transfer, and ends the transfer if it succeeds.
+    ///
+    /// That takes about as long as the transfer, so the connection may break meanwhile. The next
+    /// transfer then aborts the verification, and gets the files.
+    pub async fn verify(
+        &self,
+        transfer: Transfer,
+        verification: impl Future<Output = io::Result<()>>,
+    ) -> io::Result<Incoming> {
+        let (verifying, aborted) = oneshot::channel();
+        let mut state = self.0.lock().await;
+        state.of(transfer).ok_or_else(superseded)?;
+        state.last_use = None;
+        state.verifying = Some(verifying);
+        drop(state);
+        tokio::select! {
+            // Files that the next transfer changes must not count as damaged.
+            biased;
+            _ = aborted => return Err(superseded()),
+            verified = verification => verified?,
+        }
+        self.take(transfer).await
     }
 
     /// Ends a transfer. Nothing of it is kept for the next one.
@@ -125,6 +153,21 @@ mod tests {
         inbox.interrupt(first).await;
         assert!(to.context.transfers.receiving().is_some());
         assert_eq!(kept_lengths(&inbox, second).await, [0, 4]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_next_transfer_gets_the_files_of_one_that_is_being_verified() {
+        let (to, inbox) = (member(KEY, None), Inbox::default());
+        let first = inbox.begin(&to.context, manifest(&["a"])).await.unwrap();
+        inbox.lock(first).await.unwrap().write_data(b"0123456789").await.unwrap();
+        let next = async {
+            assert!(is_kept_after(&inbox, &to.context, 2 * KEPT_FOR).await);
+            inbox.begin(&to.context, manifest(&["a"])).await.unwrap()
+        };
+        let (verified, second) = tokio::join!(inbox.verify(first, std::future::pending()), next);
+        assert!(verified.is_err());
+        assert_eq!(kept_lengths(&inbox, second).await, [10]);
+        assert!(inbox.verify(second, async { Ok(()) }).await.is_ok());
     }
 
     async fn is_kept_after(inbox: &Inbox, context: &Context, time: Duration) -> bool {

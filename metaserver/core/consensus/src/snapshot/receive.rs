@@ -196,31 +196,23 @@ impl Incoming {
         Ok(())
     }
 
-    /// Checks that the snapshot is complete and intact, and contains the expected state.
-    pub async fn finish(mut self, machine: Arc<dyn StateMachine>) -> io::Result<Received> {
+    /// Returns the check that the snapshot is intact, and contains the expected state. It only
+    /// reads the files. Fails if the snapshot is incomplete.
+    pub fn verification(
+        &self,
+        machine: Arc<dyn StateMachine>,
+    ) -> io::Result<impl Future<Output = io::Result<()>> + use<>> {
         if let Some(missing) = self.manifest.files.get(self.current) {
             return Err(invalid(format!("{} was not sent", missing.name)));
         }
-        let path = self.path()?.to_owned();
-        let (dir, state) = (path.clone(), machine.clone());
-        let verdict = spawn_verification(move |progress| state.verify_checkpoint(&dir, progress));
-        if let Verdict::Damaged(reason) = verdict.await? {
-            let message = format!("{}: {reason}", answer::DAMAGED);
-            self.context.replication_error.set(Some(message.clone()));
-            return Err(invalid(message));
-        }
-        let checked = path.clone();
-        let found = tokio::task::spawn_blocking(move || {
-            sync_dir(&checked)?;
-            machine.inspect(&checked)
-        })
-        .await
-        .map_err(io::Error::other)??;
-        if found != self.meta {
-            return Err(invalid(format!("the snapshot contains {found}, not {}", self.meta)));
-        }
+        Ok(verify(self.context.clone(), machine, self.path()?.to_owned(), self.meta.clone()))
+    }
+
+    /// Gives the files away. Its [`Self::verification`] must have succeeded.
+    pub fn finish(mut self) -> io::Result<Received> {
+        let dir = self.path()?.to_owned();
         self.dir.0 = None;
-        Ok(Received { meta: self.meta.clone(), dir: path })
+        Ok(Received { meta: self.meta.clone(), dir })
     }
 
     fn current_file(&self) -> io::Result<&FileEntry> {
@@ -258,6 +250,31 @@ impl Incoming {
             index: self.meta.last_log_id.map_or(0, |id| id.index),
         }));
     }
+}
+
+async fn verify(
+    context: Arc<Context>,
+    machine: Arc<dyn StateMachine>,
+    path: PathBuf,
+    expected: SnapshotMeta,
+) -> io::Result<()> {
+    let (dir, state) = (path.clone(), machine.clone());
+    let verdict = spawn_verification(move |progress| state.verify_checkpoint(&dir, progress));
+    if let Verdict::Damaged(reason) = verdict.await? {
+        let message = format!("{}: {reason}", answer::DAMAGED);
+        context.replication_error.set(Some(message.clone()));
+        return Err(invalid(message));
+    }
+    let found = tokio::task::spawn_blocking(move || {
+        sync_dir(&path)?;
+        machine.inspect(&path)
+    })
+    .await
+    .map_err(io::Error::other)??;
+    if found != expected {
+        return Err(invalid(format!("the snapshot contains {found}, not {expected}")));
+    }
+    Ok(())
 }
 
 /// Returns an error message if a snapshot of `bytes` does not fit beside the current state.
@@ -348,7 +365,12 @@ mod tests {
             }
             incoming.finish_file(&hash.digest().to_be_bytes()).await?;
         }
-        incoming.finish(Words::at(id(0))).await
+        finish(incoming).await
+    }
+
+    async fn finish(incoming: Incoming) -> io::Result<Received> {
+        incoming.verification(Words::at(id(0)))?.await?;
+        incoming.finish()
     }
 
     fn assert_nothing_left(to: &Member) {
@@ -391,7 +413,7 @@ mod tests {
 
         // Without files, and with files that are not a checkpoint.
         let incoming = Incoming::begin(to.context.clone(), manifest.clone()).await.unwrap();
-        let error = incoming.finish(Words::at(id(0))).await.unwrap_err().to_string();
+        let error = finish(incoming).await.unwrap_err().to_string();
         assert!(error.contains("was not sent"), "{error}");
         other.files.retain(|f| f.name != "meta");
         assert!(transfer(&to, &other, &path, |_, _| {}).await.is_err());
@@ -417,7 +439,7 @@ mod tests {
             assert!(incoming.resume_file().await.is_err());
             incoming.finish_file(&xxh3_64(&bytes).to_be_bytes()).await.unwrap();
         }
-        let received = incoming.finish(Words::at(id(0))).await.unwrap();
+        let received = finish(incoming).await.unwrap();
         assert_eq!(std::fs::read_dir(received.dir).unwrap().count(), manifest.files.len());
     }
 
