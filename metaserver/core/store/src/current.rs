@@ -53,7 +53,7 @@ pub(crate) struct Current {
     is_loading: bool,
     /// How often such rows were written.
     loads: usize,
-    load_limits: LoadLimits,
+    pub load_limits: LoadLimits,
     /// The last entry and membership that were frozen, and the write of these changes.
     frozen_meta: SnapshotMeta,
     pub write: Write,
@@ -163,9 +163,15 @@ impl Current {
     pub fn is_full(&self) -> bool {
         let pending = self.version.pending.all();
         if self.is_loading {
-            return self.load_limits.is_full(self.loads, &pending);
+            return self.load_limits.is_full(self.loads, pending.rows(), pending.bytes());
         }
         pending.is_full() || self.changed_keys.is_full() || self.events.is_full()
+    }
+
+    /// Whether adding changes may have to wait: for a write, or for a scan that sorts the many
+    /// pending rows of a load.
+    pub fn may_wait(&self) -> bool {
+        self.is_loading || self.is_full()
     }
 
     /// Returns the pending changes to be written, and starts new ones. `None`: there are none.

@@ -23,15 +23,19 @@ const SMALL_BYTES: usize = 6 << 20;
 /// After so many writes, a load has larger files. Otherwise a large one would soon lack room.
 const SMALL_WRITES: usize = 32;
 
-/// Limits of these larger files. The smallest rows reach this number in [`SMALL_BYTES`] too.
+/// Limits of these larger writes. The smallest rows reach this number in [`SMALL_BYTES`] too.
 const LARGE_BYTES: usize = 32 << 20;
 const LARGE_ROWS: usize = 400_000;
+
+/// The rows of a write and the next ones take so many times the bytes of a write in memory.
+const MEMORY_FACTOR: u64 = 6;
 
 /// What a load may use of the machine.
 #[derive(Clone, Copy)]
 pub(crate) struct LoadLimits {
-    /// Large files that are written at the same time, each by a thread. Their rows and the next
-    /// ones take up to 200 MiB for each. That is the memory of the cache, which a load keeps empty.
+    /// Bytes of a large write. Its memory is that of the cache, which a load keeps empty.
+    large_bytes: usize,
+    /// Files that are written at the same time, each by a thread.
     threads: usize,
     /// The files of a load are smaller than those of compactions, and reads are slow if not all
     /// files can stay open.
@@ -41,26 +45,29 @@ pub(crate) struct LoadLimits {
 impl LoadLimits {
     pub fn new(sizes: CacheSizes) -> Self {
         let half = |number: i32| (number.unsigned_abs() as usize / 2).max(1);
-        Self { threads: half(sizes.background_jobs), max_files: half(sizes.open_files) }
-    }
-
-    /// Whether `rows` must be written, after so many earlier `writes` of loads.
-    pub fn is_full(self, writes: usize, rows: &PendingRows) -> bool {
-        if writes < SMALL_WRITES {
-            return rows.bytes() >= SMALL_BYTES;
+        let bytes = usize::try_from(sizes.rows / MEMORY_FACTOR).unwrap_or(usize::MAX);
+        Self {
+            large_bytes: bytes.clamp(SMALL_BYTES, LARGE_BYTES),
+            threads: half(sizes.background_jobs),
+            max_files: half(sizes.open_files),
         }
-        large_files(rows) >= self.threads
     }
 
-    /// Whether more files may be added.
-    pub fn has_room(self, db: &DB) -> bool {
-        db.live_files().is_ok_and(|files| files.len() < self.max_files)
+    /// Whether so many `rows` and `bytes` must be written, after so many earlier `writes` of loads.
+    pub fn is_full(self, writes: usize, rows: usize, bytes: usize) -> bool {
+        if writes < SMALL_WRITES {
+            return bytes >= SMALL_BYTES;
+        }
+        bytes >= self.large_bytes || rows >= LARGE_ROWS
     }
-}
 
-/// The number of large files that `rows` fill.
-fn large_files(rows: &PendingRows) -> usize {
-    (rows.bytes() / LARGE_BYTES).max(rows.rows() / LARGE_ROWS)
+    /// Returns the number of threads that write `bytes` into a database with so many `files`.
+    /// `None`: it has no room for more files.
+    pub fn threads(self, files: usize, bytes: usize) -> Option<usize> {
+        // Each thread has its own file, and the largest loads need the room for large ones.
+        let most = if files < self.max_files / 2 { self.threads } else { 1 };
+        (files < self.max_files).then(|| (bytes / SMALL_BYTES).clamp(1, most))
+    }
 }
 
 /// A key, and its value unless the row is deleted.
@@ -85,12 +92,17 @@ pub(crate) struct Files(Vec<PathBuf>);
 
 impl Files {
     /// Writes `rows`, and then those of `meta`, whose tables come after theirs.
-    pub fn write(db: &DB, rows: &PendingRows, meta: &WriteBatch) -> Result<Self, Error> {
+    pub fn write(
+        db: &DB,
+        rows: &PendingRows,
+        meta: &WriteBatch,
+        threads: usize,
+    ) -> Result<Self, Error> {
         let mut last = BatchRows::default();
         meta.iterate(&mut last);
         last.0.sort();
         let last = Vec::from_iter(last.0.iter().map(|(key, value)| (&key[..], value.as_deref())));
-        Self::write_in_parts(db, &Vec::from_iter(rows.changes()), &last, large_files(rows).max(1))
+        Self::write_in_parts(db, &Vec::from_iter(rows.changes()), &last, threads)
     }
 
     fn write_in_parts(
@@ -148,6 +160,25 @@ impl Drop for Files {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn writes_grow_with_the_load_as_far_as_the_memory_of_the_cache_allows() {
+        let largest_write = |cache: u64, writes| {
+            let limits = LoadLimits::new(CacheSizes { rows: cache << 20, ..CacheSizes::DEFAULT });
+            (1..).find(|mib| limits.is_full(writes, 1, mib << 20)).unwrap()
+        };
+        assert_eq!(largest_write(4096, SMALL_WRITES - 1), 6);
+        assert_eq!([8, 96, 4096].map(|cache| largest_write(cache, SMALL_WRITES)), [6, 16, 32]);
+        assert!(LoadLimits::new(CacheSizes::DEFAULT).is_full(SMALL_WRITES, LARGE_ROWS, 1));
+    }
+
+    #[test]
+    fn several_threads_share_a_large_write_while_there_is_much_room() {
+        let sizes = CacheSizes { background_jobs: 8, open_files: 4000, ..CacheSizes::DEFAULT };
+        let threads = |files, mib: usize| LoadLimits::new(sizes).threads(files, mib << 20);
+        assert_eq!([1, 12, 32].map(|mib| threads(0, mib)), [Some(1), Some(2), Some(4)]);
+        assert_eq!([999, 1000, 2000].map(|files| threads(files, 32)), [Some(4), Some(1), None]);
+    }
 
     #[test]
     fn each_thread_and_each_table_get_their_own_files_which_have_all_rows() {

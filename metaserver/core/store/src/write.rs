@@ -87,8 +87,10 @@ impl Frozen {
         let extent = change_log::read_extent(db).map_err(unreadable)?;
         self.database.begin_write(self.last);
         let rows = self.rows.all();
-        if self.load.is_some_and(|limits| extent.is_none() && limits.has_room(db)) {
-            match Files::write(db, &rows, &self.others) {
+        let threads =
+            |limits: LoadLimits| limits.threads(db.live_files().ok()?.len(), rows.bytes());
+        if let Some(threads) = self.load.filter(|_| extent.is_none()).and_then(threads) {
+            match Files::write(db, &rows, &self.others, threads) {
                 Ok(files) => {
                     let _ingesting = self.database.ingesting.lock();
                     return files.ingest(db).map_err(unwritable);

@@ -55,7 +55,7 @@ impl Store {
         entries: &[Entry],
         time_limit: Duration,
     ) -> io::Result<Vec<Outcome>> {
-        match self.writer.try_lock().filter(|_| !self.current.read().is_full()) {
+        match self.writer.try_lock().filter(|_| !self.current.read().may_wait()) {
             Some(writer) => self.apply_batch(&writer, entries, Some(time_limit), &|| {}),
             None => Ok(Vec::new()),
         }

@@ -123,6 +123,19 @@ fn a_load_whose_second_file_cannot_be_written_goes_through_the_memtable_as_a_who
 }
 
 #[test]
+fn a_load_goes_through_the_memtable_once_half_of_the_open_files_are_used() {
+    let mut load = Load::begin();
+    let sizes = CacheSizes { open_files: 2, ..CacheSizes::DEFAULT };
+    load.store.current.write().load_limits = LoadLimits::new(sizes);
+    load.write([step(1, contents(0..5000))]);
+    let before = load.model.clone();
+    load.write([step(2, contents(5000..10_000))]);
+    load.assert_durable(4, &before);
+    load.store.current.read().database.db().flush().unwrap();
+    load.assert_durable(5, &load.model);
+}
+
+#[test]
 fn a_link_that_a_crash_has_left_does_not_damage_its_table_file() {
     let mut load = Load::begin();
     load.write([step(1, contents(0..5000))]);
