@@ -63,15 +63,14 @@ pub fn start(config: &LogConfig) -> Result<(LogFilter, FlushGuard), StartError> 
     let warnings = parsed.warnings();
     let (filter, handle) = reload::Layer::new(parsed.filter);
     let (writer, guard) = LogWriter::start(io::stderr())?;
-    let output = writer.clone();
     let registry = tracing_subscriber::registry().with(filter).with(RepeatLimit::default());
+    let layer = fmt::layer().with_writer(writer.clone());
     match format {
-        LogFormat::Text => {
-            registry.with(fmt::layer().with_ansi(false).with_writer(output.clone())).init();
-            audit::write_to(Box::new(move |message| write_audit_line(&output, message)));
-        }
-        LogFormat::Json => registry.with(fmt::layer().json().with_writer(output)).init(),
+        LogFormat::Text => registry.with(layer.with_ansi(false)).init(),
+        LogFormat::Json => registry.with(layer.json()).init(),
     }
+    let (output, format) = (writer.clone(), *format);
+    audit::write_to(Box::new(move |message| write_audit_line(&output, format, message)));
     std::panic::set_hook(Box::new(log_panic));
     warn_of_filter(&warnings);
     Ok((LogFilter { handle, text, writer }, guard))
@@ -90,20 +89,38 @@ pub fn warn_of_configuration(warnings: &[String]) {
     }
 }
 
-/// Writes an audit line as tracing's text format would, but without spans.
-fn write_audit_line(writer: &LogWriter, message: &str) {
+/// Writes an audit line as tracing would, but without spans.
+fn write_audit_line(writer: &LogWriter, format: LogFormat, message: &str) {
     thread_local! {
-        static LINE: RefCell<String> = const { RefCell::new(String::new()) };
+        static LINE: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
     }
-    const TIME: DateTimePrinter = DateTimePrinter::new().precision(Some(6));
-    let now = Timestamp::try_from(SystemTime::now()).unwrap_or_default();
     LINE.with_borrow_mut(|line| {
         line.clear();
-        // Writing to a `String` cannot fail.
-        let _ = TIME.print_timestamp(&now, &mut *line);
-        line.extend(["  INFO ", audit::TARGET, ": ", message, "\n"]);
-        writer.add_audit_line(line.as_bytes());
+        format_audit_line(line, format, message);
+        writer.add_audit_line(line);
     });
+}
+
+/// Appends to `line`, which cannot fail.
+fn format_audit_line(line: &mut Vec<u8>, format: LogFormat, message: &str) {
+    const TIME: DateTimePrinter = DateTimePrinter::new().precision(Some(6));
+    let now = Timestamp::try_from(SystemTime::now()).unwrap_or_default();
+    let add = |line: &mut Vec<u8>, parts: &[&str]| {
+        parts.iter().for_each(|part| line.extend_from_slice(part.as_bytes()));
+    };
+    match format {
+        LogFormat::Text => {
+            let _ = TIME.print_timestamp(&now, &mut *line);
+            add(line, &["  INFO ", audit::TARGET, ": ", message, "\n"]);
+        }
+        LogFormat::Json => {
+            add(line, &[r#"{"timestamp":""#]);
+            let _ = TIME.print_timestamp(&now, &mut *line);
+            add(line, &[r#"","level":"INFO","fields":{"message":"#]);
+            let _ = serde_json::to_writer(&mut *line, message);
+            add(line, &[r#"},"target":""#, audit::TARGET, "\"}\n"]);
+        }
+    }
 }
 
 /// Logs a panic, with a backtrace if `RUST_BACKTRACE` is set.
@@ -161,24 +178,29 @@ mod tests {
     const PANIC_TEST: &str = "panics_are_logged_with_their_location";
 
     #[test]
-    fn audit_lines_have_the_usual_text_format() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let message = "allowed=true\tsrc=/\\n";
-        let take_line = || {
-            let line = std::fs::read_to_string(file.path()).unwrap();
-            file.as_file().set_len(0).unwrap();
-            line.replace(char::is_numeric, "0")
-        };
-        let layer = fmt::layer().with_ansi(false).with_writer(Arc::new(file.reopen().unwrap()));
-        let log = || tracing::info!(target: audit::TARGET, "{message}");
-        tracing::subscriber::with_default(Registry::default().with(layer), log);
-        let usual = take_line();
-        assert!(usual.ends_with("audit: allowed=true\tsrc=/\\n\n"), "{usual}");
+    fn audit_lines_have_the_usual_formats() {
+        let message = "allowed=true\tsrc=/\\n\\\"ü";
+        for format in [LogFormat::Text, LogFormat::Json] {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let take_line = || {
+                let line = std::fs::read_to_string(file.path()).unwrap();
+                file.as_file().set_len(0).unwrap();
+                line.replace(char::is_numeric, "0")
+            };
+            let layer = fmt::layer().with_ansi(false).with_writer(Arc::new(file.reopen().unwrap()));
+            let _default = match format {
+                LogFormat::Text => Registry::default().with(layer).set_default(),
+                LogFormat::Json => Registry::default().with(layer.json()).set_default(),
+            };
+            tracing::info!(target: audit::TARGET, "{message}");
+            let usual = take_line();
+            assert!(usual.contains("allowed=true"), "{usual}");
 
-        let (writer, guard) = LogWriter::start(file.reopen().unwrap()).unwrap();
-        write_audit_line(&writer, message);
-        drop(guard);
-        assert_eq!(take_line(), usual);
+            let (writer, guard) = LogWriter::start(file.reopen().unwrap()).unwrap();
+            write_audit_line(&writer, format, message);
+            drop(guard);
+            assert_eq!(take_line(), usual);
+        }
     }
 
     /// Returns what a task of another crate logs with this filter: a warning and an audit line.
