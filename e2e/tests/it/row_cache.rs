@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 
 use anyhow::{Context as _, ensure};
-use metafs_e2e::cluster::{Options, TIMEOUT, with_stopped_cluster};
+use metafs_e2e::cluster::{Options, TIMEOUT, with_cluster, with_stopped_cluster};
 use metafs_e2e::replication::make_leader;
 use metafs_e2e::tree::Tree;
 use metafs_e2e::wait::eventually;
@@ -49,6 +49,21 @@ async fn a_standby_loads_the_directories_that_clients_read_at_the_leader() {
             Ok((hot == OLDEST && bytes > before).then_some(()))
         };
         eventually("the hot directories at the standby", TIMEOUT, has_followed).await
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn three_servers_without_a_setting_each_keep_their_cache_within_their_budget() {
+    with_cluster(Options::default(), TIMEOUT, async |cluster| {
+        for server in cluster.servers() {
+            let log = std::fs::read_to_string(server.log_file())?;
+            let (_, rest) = log.split_once("sized the caches memory=").context("no budget")?;
+            let budget: f64 = rest.split(' ').next().unwrap_or_default().parse()?;
+            let limit = server.metric("metafs_row_cache_limit_bytes").await?;
+            ensure!(budget / 6.0 < limit && limit < budget * 0.75, "{limit} of {budget} bytes");
+        }
+        Ok(())
     })
     .await;
 }

@@ -51,6 +51,10 @@ const MACHINE_PARTS: u64 = 4;
 /// The budget that gives the default sizes. Only a setting or a limit makes it smaller.
 const DEFAULT_BUDGET: u64 = 512 << 20;
 
+/// Huge pages make a large cache faster. But the allocator fills many only in part, which takes
+/// over 100 MiB. A smaller budget than this has no room for that.
+const MIN_FOR_HUGE_PAGES: u64 = 2 << 30;
+
 /// Limits of a memtable. A larger one would not fill between the flushes that the Raft log asks
 /// for, and a last flush must fit into the reserve of the volume.
 const MIN_MEMTABLE: u64 = 1 << 20;
@@ -126,6 +130,15 @@ impl Resources {
     /// Applies `--memory`. It does not change the limits of clients.
     pub fn with_memory_setting(self, bytes: Option<u64>) -> Self {
         Self { budget: bytes.unwrap_or(self.budget).min(self.memory), ..self }
+    }
+
+    /// Keeps this process from getting huge pages, unless the budget has room for them.
+    pub fn limit_huge_pages(self) {
+        if self.budget < MIN_FOR_HUGE_PAGES
+            && let Err(error) = rustix::thread::disable_transparent_huge_pages(true)
+        {
+            tracing::debug!(%error, "cannot disable huge pages");
+        }
     }
 
     /// Returns the further connections of the admin API, one for each separate worker. With few
@@ -405,6 +418,7 @@ mod tests {
         let server = with(machine, false);
         let caches = server.for_caches();
         let each = BASE_MEMORY
+            + server.for_clients().memory as u64
             + caches.rocksdb_bytes()
             + caches.replies * BYTES_PER_REPLY
             + server.for_rows(of_files(0));

@@ -51,6 +51,7 @@ pub(super) async fn serve(
     signal: watch::Receiver<bool>,
 ) -> Result<Option<Mode>, RunError> {
     let resources = Resources::claim().with_memory_setting(config.memory);
+    resources.limit_huge_pages();
     if let Some(warning) = resources.open_files_warning() {
         tracing::warn!("{warning}");
     }
