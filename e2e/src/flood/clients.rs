@@ -61,7 +61,9 @@ impl Client<'_> {
     async fn call_webhdfs(&mut self, server: SocketAddr) -> anyhow::Result<()> {
         let Shared { plan, stats, stopping, .. } = self.shared;
         let mut client = webhdfs::Client::of(server, USER);
-        client.timeout = plan.timeout;
+        // The call waits behind all calls of this user. With the timeout of a connection that gets
+        // many answers meanwhile, a slow server would never serve it.
+        client.timeout = 4 * plan.timeout;
         while !stopping.load(Relaxed) {
             let length = client.attempt("GET", DIRECTORY, "op=LISTSTATUS", b"").await?.body.len();
             ensure!(length >= MIN_LISTING, "a listing has only {length} bytes");
