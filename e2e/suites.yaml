@@ -1,7 +1,7 @@
 # Every suite of e2e/test, and every campaign of e2e/soak. The program in e2e/runner runs them.
 #
 # tier      local: the first tier, which needs no root. linter: needs no compiled product.
-#           ci: the rest of e2e/test. full: only with --full.
+#           ci: the rest of e2e/test. full: only with --full. release: only with --release.
 #           A row without a tier is a step, and runs when it is needed.
 # lane      Rows of one lane run in the order of this file, beside those of other lanes.
 #           A row without a lane runs alone.
@@ -10,6 +10,7 @@
 #           $TARGETS has those of the row itself, and of the chosen rows that need it.
 # run       Bash, in the root of the checkout, with the functions of e2e/cluster/steps.sh.
 #           "$@" are the arguments after --. Files for a failure go to $METAFS_EVIDENCE.
+#           The report repeats the file "figures" there.
 # minutes   The time limit: 30 by default, and three times as long with --full.
 # stop      Runs when no row needs this one any more.
 # optional  If this step fails, --local leaves out the suites that need it, except in CI.
@@ -566,117 +567,153 @@ suites:
     needs: [10-install]
     run: e2e/k8s/95-documentation.sh $(unless_full docs/start/first-cluster.md)
 
+  - name: small-calls
+    about: the CPU time of each small call, beside that of the last release
+    tier: release
+    needs: [programs, packages]
+    builds: --bin=metafs-rpc-bench
+    minutes: 60
+    run: e2e/bench/turns "$BINARIES" "$(e2e/release)" | tee "$METAFS_EVIDENCE/figures"
+
 # options     On one line. e2e/soak shows them, and refuses others unless the line says OPTION.
 # short       The options of each run in `e2e/soak all`, which first runs `before`.
+# release     The same for `e2e/test --release`, where each run is a suite.
 # kubernetes  Whether it needs Kubernetes nodes.
 campaigns:
   - name: faults
     options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
     short: [--minutes 1, --minutes 1 --cold]
+    release: [--minutes 10, --minutes 30 --cold]
     run: need_root faults; soak_servers faults "$@"
   - name: power
     options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
     short: [--minutes 1, --minutes 1 --cold]
+    release: [--minutes 10, --minutes 30 --cold]
     run: need_root power; soak_servers power "$@"
   - name: sessions
     options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
     short: [--minutes 1, --minutes 1 --cold]
+    release: [--minutes 10, --minutes 30 --cold]
     run: need_root sessions; soak_servers sessions "$@"
   - name: overload
     options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--cold]'
     short: [--minutes 1]
+    release: [--minutes 10]
     run: soak_servers overload "$@"
   - name: scale
     options: '[--files N] [--datanodes N] [--racks N] [--memory SIZE] [--delay-us N] [OPTION...]'
     short:
       - --files 200000 --datanodes 100 --racks 10 --memory 32Mi --heartbeat-seconds 2 --seconds 8
       - --files 4000000 --datanodes 1000 --racks 500 --heartbeat-seconds 4 --seconds 8 --slow-seconds 10
+    release: ['', --files 4000000 --datanodes 1000 --racks 500]
     run: soak_bench soak "$@"
   - name: timeouts
     options: '[flood | disk | leases | du]...'
     short: [flood disk]
+    release: ['']
     run: >-
       packages_java; apt_install krb5-kdc krb5-admin-server krb5-user openssl;
       soak_bench timeouts "$@"
   - name: upgrade
     options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
     short: [--minutes 1]
+    release: [--minutes 5]
     run: use_last_release; soak_servers upgrade "$@"
   - name: blocks
     options: '[--minutes N] [--seed S] [--backup 0] [--interval SECONDS] [--striped 1]'
     short: [--minutes 1, --minutes 1 --striped 1]
+    release: [--minutes 10, --minutes 10 --striped 1]
     run: soak_blocks blocks "$@"
   - name: hbase
     options: '[--minutes N]'
     short: [--minutes 1]
+    release: [--minutes 10]
     run: soak_blocks hbase "$@"
   - name: hbase-loss
     options: '[--rounds N] [--seed S] [--interval SECONDS]'
     short: [--rounds 2]
+    release: [--rounds 5]
     run: soak_blocks hbase-loss "$@"
   - name: restores
     options: '[--rounds N] [--seed S] [--faults A,...] [--late-minutes N]'
     short: [--rounds 1 --late-minutes 1]
+    release: [--rounds 5]
     run: soak_blocks restores "$@"
   - name: spark
     options: '[--minutes N]'
     short: [--minutes 1]
+    release: [--minutes 5]
     run: soak_blocks spark "$@"
   - name: distcp-diff
     options: '[--minutes N] [--seed S]'
     short: [--minutes 1]
+    release: [--minutes 5]
     run: soak_blocks distcp-diff "$@"
   - name: events
     options: '[--minutes N]'
     short: [--minutes 1]
+    release: [--minutes 5]
     run: soak_blocks events "$@"
   - name: put
     options: '[--mib N]'
     short: [--mib 256]
+    release: ['']
     run: soak_blocks put "$@"
   - name: rack
     options: '[--blocks N]'
     short: [--blocks 20000]
+    release: ['']
     run: soak_blocks rack "$@"
   - name: distcp
     short: ['']
+    release: ['']
     run: soak_blocks distcp "$@"
   - name: overwrite
     short: ['']
+    release: ['']
     run: soak_blocks overwrite "$@"
   - name: token-job
     options: '[--minutes N]'
     short: [--minutes 1]
+    release: [--minutes 5]
     run: e2e/clients/token-job/run "$@"
   - name: cold
     options: '[--mib N]'
     short: [--mib 64]
+    release: ['']
     run: e2e/clients/cold/run "$@"
   - name: block-tokens
     options: 'PROTECTION | accounts'
     short: [privacy, accounts]
+    release: [privacy, accounts]
     run: e2e/clients/block-tokens/run "$@"
   - name: go-kerberos
     short: ['']
+    release: ['']
     run: e2e/clients/go-kerberos/run "$@"
   - name: programs
     options: '[NAME...]'
     short: ['']
+    release: ['']
     run: e2e/clients/programs/run "$@"
   - name: shell
     options: '[PATTERN]'
     short: ['']
+    release: ['']
     run: e2e/clients/shell/run "$@"
   - name: tablestore-sdks
     options: '[python | node | java]'
     short: ['']
+    release: ['']
     run: e2e/clients/tablestore-sdks/run "$@"
   - name: relay
     short: ['']
+    release: ['']
     run: e2e/clients/browser/run --secure 2
   - name: page
     options: '[ENTRIES] [OPTION OF e2e/clients/browser/run...]'
     short: ['']
+    release: ['']
     run: e2e/clients/browser/run --large "$@"
   - name: move
     options: '[--failovers N] [--kerberos | --hbase | --ranger-zones]'
@@ -685,46 +722,57 @@ campaigns:
       - --failovers 2 --kerberos
       - --failovers 2 --hbase
       - --failovers 1 --ranger-zones
+    release: ['', --kerberos, --hbase, --ranger-zones]
     run: need_root move; use_programs; e2e/clients/move-in/campaign "$@"
   - name: differential
     options: '[--sequences N] [--seed S] [--short | --follow] [CLASS[.TEST]...]'
     short: [--sequences 10]
+    release: ['']
     run: e2e/clients/differential/run --sequences 300 --seed "$((SRANDOM + 1))" "$@"
   - name: ranger
     options: '[--decisions N] [--calls N] [--seed S]'
     short: [--decisions 100000 --calls 2000]
+    release: ['']
     run: e2e/clients/ranger/run --decisions 2000000 --calls 20000 --seed "$SRANDOM" "$@"
   - name: hdfs-suite
     options: '[--jobs N] [--ci | --left-out] [--namenode] [--log LEVEL] [CLASS[#TEST]...]'
     short: ['']
+    release: ['']
     run: e2e/clients/hdfs-suite/run "$@"
   - name: block-rules
     options: '[RULE...]'
     short: ['']
+    release: ['']
     run: e2e/block-rules "$@"
   - name: manifest-rules
     options: '[RULE...]'
     short: ['']
+    release: ['']
     run: e2e/manifest-rules "$@"
   - name: tests
     options: '[OPTION OF e2e/test...]'
     short: []
+    release: []
     run: METAFS_PROFILE=ci e2e/test --full --seed "$RANDOM" "$@"
   - name: security-kubernetes
     short: ['']
+    release: ['']
     kubernetes: true
     run: METAFS_SECURE_WORKERS=1 e2e/test --full 58-production 89-security
   - name: pools
     short: ['']
+    release: []
     kubernetes: true
     run: e2e/test --full 56-pools
   - name: assigned-ids
     short: ['']
+    release: ['']
     kubernetes: true
     run: e2e/assigned-ids
   - name: upgrade-kubernetes
     options: '[--kills]'
     short: ['']
+    release: ['', --kills]
     kubernetes: true
     run: >-
       need_root Kubernetes; use_last_release --bin=metafs-operator --bin=kubectl-metafs;
@@ -732,17 +780,20 @@ campaigns:
   - name: dockerfile
     options: '[build | install]'
     short: []
+    release: ['']
     kubernetes: true
     run: e2e/from-dockerfile "$@"
   - name: operations
     options: '[--minutes N] [--seed S] [--backup 0] [--acts A,...] [--manifests A,...] [--loss-every N]'
     short: [--minutes 1]
+    release: [--minutes 30]
     kubernetes: true
     before: e2e/test --keep 10-install
     run: e2e/operations "$@"
   - name: lost-nodes
     options: '[--rounds N] [--seed S]'
     short: [--rounds 2]
+    release: [--rounds 5]
     kubernetes: true
     before: e2e/test --keep 10-install
     run: use_programs; e2e/clients/lost-nodes/campaign "$@"

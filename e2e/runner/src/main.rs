@@ -80,6 +80,7 @@ async fn test(options: Test) -> anyhow::Result<ExitCode> {
     let root = std::env::current_dir()?;
     let mut table = Table::read(&root)?;
     table.add_short_campaigns(true);
+    table.add_release_campaigns();
     let rows = choice.select(&table.suites)?;
     if list {
         print!("{}", report::list(&rows));
@@ -96,16 +97,23 @@ async fn test(options: Test) -> anyhow::Result<ExitCode> {
     println!("The output of each suite goes to {}, and stays after a failure.", logs.display());
     let is_lenient = choice.local && std::env::var_os("CI").is_none();
     let named = choice.names.first().cloned();
-    let run = Run { root, logs, seed, full: choice.full, keep, is_lenient, named, arguments };
+    let (full, release) = (choice.is_full(), choice.release);
+    let run = Run { root, logs, seed, full, release, keep, is_lenient, named, arguments };
     let interrupted = interruption()?;
     let (states, outcomes) = run.all(&rows, interrupted.clone()).await?;
 
     let is_unoptimised = std::env::var("METAFS_PROFILE").is_ok_and(|name| name == "dev");
-    let mut others = table.suites;
-    others.retain(|other| choice.names.is_empty() && rows.iter().all(|row| row.name != other.name));
+    // The verdict of a release names them.
+    let shows_others = choice.names.is_empty() && choice.from.is_none() && !release;
+    let mut others = table.suites.clone();
+    others.retain(|other| shows_others && rows.iter().all(|row| row.name != other.name));
     print!("{}{}", report::times(&rows, &outcomes), report::left_out(&rows, &states, &others));
     for at in (0..rows.len()).filter(|at| states[*at] == State::Failed) {
         print!("{}", report::failure(&run, &rows[at], &outcomes[at].results, is_unoptimised));
+    }
+    print!("{}", report::figures(&run, &rows));
+    if release {
+        print!("{}", report::verdict(&table.suites, &rows, &states));
     }
     let passed: usize = outcomes.iter().map(|outcome| outcome.results.passed).sum();
     let failed: usize = outcomes.iter().map(|outcome| outcome.results.failed.len()).sum();

@@ -30,6 +30,12 @@ pub struct Choice {
     /// Adds the suites of the tier "full", and runs the long forms
     #[arg(long)]
     pub full: bool,
+    /// All that a release must pass, with its programs: --full, and the tier "release"
+    #[arg(long)]
+    pub release: bool,
+    /// Leaves out the suites above this one
+    #[arg(long, value_name = "SUITE")]
+    pub from: Option<String>,
     /// Only these suites, and the steps that they need
     #[arg(value_name = "SUITE")]
     pub names: Vec<String>,
@@ -38,26 +44,34 @@ pub struct Choice {
 impl Choice {
     /// The chosen rows and those that they need, in the order of the table.
     pub fn select(&self, rows: &[Row]) -> anyhow::Result<Vec<Row>> {
-        for name in &self.names {
+        for name in self.names.iter().chain(&self.from) {
             let exists = rows.iter().any(|row| row.name == *name);
-            ensure!(exists, "there is no suite {name}; e2e/test --full --list shows all");
+            ensure!(exists, "there is no suite {name}; e2e/test --release --list shows all");
         }
-        let chosen = Vec::from_iter(rows.iter().filter(|row| self.includes(rows, row)));
+        let is_above = |row: &&Row| self.from.as_ref().is_some_and(|from| row.name != *from);
+        let chosen = rows.iter().skip_while(is_above).filter(|row| self.includes(rows, row));
+        let chosen = Vec::from_iter(chosen);
         let is_needed = |row: &&Row| {
             chosen.iter().any(|it| it.name == row.name || depends_on(rows, it, &row.name))
         };
         Ok(rows.iter().filter(is_needed).cloned().collect())
     }
 
+    /// Whether the suites run in their long forms.
+    pub fn is_full(&self) -> bool {
+        self.full || self.release
+    }
+
     fn includes(&self, rows: &[Row], row: &Row) -> bool {
         match row.tier {
             _ if !self.names.is_empty() => self.names.contains(&row.name),
             None => false,
-            Some(Tier::Full) if !self.full => false,
+            Some(Tier::Full) if !self.is_full() => false,
+            Some(Tier::Release) if !self.release => false,
             Some(tier) if self.local || self.skip_local => (tier == Tier::Local) == self.local,
             Some(tier) if self.linters => tier == Tier::Linter,
             Some(_) if self.no_kubernetes || self.k8s => {
-                depends_on(rows, row, KUBERNETES) == self.k8s
+                (depends_on(rows, row, KUBERNETES) || row.starts_kubernetes()) == self.k8s
             }
             Some(_) => true,
         }

@@ -12,6 +12,9 @@ use crate::table::{Row, Tier};
 /// Most lines of a suite's output, and of its failed tests, that the report repeats.
 const MAX_LINES: usize = 40;
 
+/// The file in `$METAFS_EVIDENCE` that the report repeats, also if the row has passed.
+const FIGURES: &str = "figures";
+
 #[derive(Debug, Default)]
 pub struct Outcome {
     pub start: Duration,
@@ -26,7 +29,7 @@ pub fn minutes(time: Duration) -> String {
 pub fn list(rows: &[Row]) -> String {
     let line = |row: &Row| {
         let tier = format!("{:?}", row.tier?).to_lowercase();
-        Some(format!("  {:<20}{tier:<7}{}\n", row.name, row.about))
+        Some(format!("  {:<19} {tier:<8}{}\n", row.name, row.about))
     };
     rows.iter().filter_map(line).collect()
 }
@@ -61,14 +64,52 @@ pub fn left_out(rows: &[Row], states: &[State], others: &[Row]) -> String {
                 "e2e/test runs them, as root on Debian 12; those with numbers use Kubernetes"
             }
             Some(Tier::Full) => "only e2e/test --full runs them",
+            // The dozens of campaigns would hide the rest.
+            Some(Tier::Release) => continue,
         };
         by_reason.entry(reason).or_default().push(&row.name);
     }
-    let paragraph = |(reason, names): (&str, Vec<&str>)| {
-        let lines = Vec::from_iter(names.chunks(6).map(|names| names.join(", ")));
-        format!("\nLeft out ({reason}):\n  {}\n", lines.join(",\n  "))
+    let explain = |(reason, names): (_, Vec<_>)| paragraph(&format!("Left out ({reason})"), &names);
+    by_reason.into_iter().map(explain).collect()
+}
+
+fn paragraph(title: &str, names: &[&str]) -> String {
+    let lines = Vec::from_iter(names.chunks(6).map(|names| names.join(", ")));
+    let text = if lines.is_empty() { "none".to_owned() } else { lines.join(",\n  ") };
+    format!("\n{title}:\n  {text}\n")
+}
+
+/// Says which suites of a release have passed, failed and not run, and how to continue.
+///
+/// `all` are the rows of the table, of which `rows` were chosen.
+pub fn verdict(all: &[Row], rows: &[Row], states: &[State]) -> String {
+    let state = |row: &Row| rows.iter().position(|it| it.name == row.name).map(|at| &states[at]);
+    let (mut passed, mut failed, mut not_run) = (Vec::new(), Vec::new(), Vec::new());
+    for row in all {
+        match (state(row), row.tier) {
+            (Some(State::Failed), _) => failed.push(row.name.as_str()),
+            (_, None) => {}
+            (Some(State::Passed), _) => passed.push(row.name.as_str()),
+            _ => not_run.push(row.name.as_str()),
+        }
+    }
+    let lists = [("Passed", passed), ("Failed", failed), ("Not run", not_run)];
+    let mut text: String = lists.iter().map(|(title, names)| paragraph(title, names)).collect();
+    let mut open =
+        rows.iter().filter(|row| row.tier.is_some() && state(row) != Some(&State::Passed));
+    if let Some(row) = open.next() {
+        text += &format!("\nTo continue: e2e/test --release --from {}\n", row.name);
+    }
+    text
+}
+
+/// Returns the figures that rows have measured.
+pub fn figures(run: &Run, rows: &[Row]) -> String {
+    let of_row = |row: &Row| {
+        let figures = process::read(&run.dir(row), FIGURES);
+        (!figures.is_empty()).then(|| format!("\n{}: {}\n{figures}", row.name, row.about))
     };
-    by_reason.into_iter().map(paragraph).collect()
+    rows.iter().filter_map(of_row).collect()
 }
 
 /// What has failed in a row, where its logs are, and the commands that repeat it.
@@ -80,7 +121,9 @@ pub fn failure(run: &Run, row: &Row, results: &Results, is_unoptimised: bool) ->
     text += &format!("  logs:   {}\n", run.dir(row).display());
 
     let mut command = format!("e2e/test --seed {} {}", run.seed, row.name);
-    if run.full {
+    if run.release {
+        command += " --release";
+    } else if run.full {
         command += " --full";
     }
     if is_unoptimised {

@@ -12,7 +12,7 @@ use crate::plan::{self, State};
 use crate::process::{self, CHECKS, OUTPUT};
 use crate::report::{Outcome, minutes};
 use crate::results::Results;
-use crate::table::Row;
+use crate::table::{Row, Tier};
 
 const DEFAULT_MINUTES: f64 = 30.0;
 const STOP_LIMIT: Duration = Duration::from_secs(600);
@@ -27,6 +27,8 @@ pub struct Run {
     pub logs: PathBuf,
     pub seed: u32,
     pub full: bool,
+    /// Whether the programs are those of a release.
+    pub release: bool,
     /// Whether the steps' `stop` is left out.
     pub keep: bool,
     /// Whether the failure of an optional step only leaves suites out.
@@ -118,7 +120,9 @@ impl Run {
         interrupted: watch::Receiver<bool>,
     ) -> impl Future<Output = anyhow::Result<()>> + use<> {
         let (mut command, dir) = (self.command(&row.run, self.arguments_of(row)), self.dir(row));
-        command.envs(row.tier.map(|_| ("METAFS_SEED", self.seed.to_string())));
+        // The campaigns of a release draw their own seeds.
+        let tier = row.tier.filter(|tier| *tier != Tier::Release);
+        command.envs(tier.map(|_| ("METAFS_SEED", self.seed.to_string())));
         command.env("TARGETS", plan::targets(rows, row));
         let limit = Duration::from_secs_f64(row.minutes.unwrap_or(DEFAULT_MINUTES) * 60.0);
         let limit = if self.full { limit * 3 } else { limit };

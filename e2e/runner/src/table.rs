@@ -5,6 +5,9 @@ use std::path::Path;
 use anyhow::{Context as _, ensure};
 use serde::Deserialize;
 
+/// The function of `e2e/cluster/steps.sh` with which a campaign claims a Kubernetes of its own.
+const NEW_KUBERNETES: &str = "use_new_kubernetes";
+
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Table {
@@ -20,6 +23,7 @@ pub enum Tier {
     Linter,
     Ci,
     Full,
+    Release,
 }
 
 /// A suite, or without a tier a step that suites need.
@@ -42,6 +46,10 @@ pub struct Row {
 }
 
 impl Row {
+    pub fn starts_kubernetes(&self) -> bool {
+        self.run.contains(NEW_KUBERNETES)
+    }
+
     pub fn takes_arguments(&self) -> bool {
         self.run.contains("\"$@\"") || self.run.contains("\"${@:-")
     }
@@ -56,6 +64,7 @@ pub struct Campaign {
     pub options: String,
     pub run: String,
     pub short: Vec<String>,
+    pub release: Vec<String>,
     pub before: Option<String>,
     #[serde(default)]
     pub kubernetes: bool,
@@ -85,22 +94,34 @@ impl Table {
     pub fn add_short_campaigns(&mut self, with_kubernetes: bool) -> Vec<String> {
         let first = self.suites.len();
         for campaign in self.campaigns.iter().filter(|it| with_kubernetes || !it.kubernetes) {
-            for options in &campaign.short {
-                let form = format!("{} {options}", campaign.name);
-                let words = form.split([' ', '-']).filter(|word| !word.is_empty());
-                let start = if campaign.kubernetes { "use_new_kubernetes" } else { "use_api" };
-                let before = campaign.before.as_deref().unwrap_or("true");
-                self.suites.push(Row {
-                    name: format!("soak-{}", Vec::from_iter(words).join("-")),
-                    about: format!("e2e/soak {form}"),
-                    run: format!("{start}; {before}; e2e/soak {form}"),
-                    needs: Vec::from_iter((!campaign.kubernetes).then(|| "control-plane".into())),
-                    minutes: Some(90.0),
-                    ..Row::default()
-                });
-            }
+            self.suites.extend(campaign.short.iter().map(|options| campaign.row("soak", options)));
         }
         self.suites[first..].iter().map(|row| row.name.clone()).collect()
+    }
+
+    /// Adds a suite for each form of a campaign that a release must pass.
+    pub fn add_release_campaigns(&mut self) {
+        for campaign in &self.campaigns {
+            let suite = |row| Row { tier: Some(Tier::Release), ..row };
+            self.suites.extend(campaign.release.iter().map(|it| suite(campaign.row("long", it))));
+        }
+    }
+}
+
+impl Campaign {
+    fn row(&self, prefix: &str, options: &str) -> Row {
+        let form = format!("{} {options}", self.name);
+        let words = form.split([' ', '-']).filter(|word| !word.is_empty());
+        let start = if self.kubernetes { NEW_KUBERNETES } else { "use_api" };
+        let before = self.before.as_deref().unwrap_or("true");
+        Row {
+            name: format!("{prefix}-{}", Vec::from_iter(words).join("-")),
+            about: format!("e2e/soak {}", form.trim_end()),
+            run: format!("{start}; {before}; e2e/soak {form}"),
+            needs: Vec::from_iter((!self.kubernetes).then(|| "control-plane".into())),
+            minutes: Some(90.0),
+            ..Row::default()
+        }
     }
 }
 

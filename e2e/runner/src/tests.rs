@@ -11,7 +11,7 @@ use crate::process;
 use crate::report::{self, Outcome};
 use crate::results::{Results, from_junit};
 use crate::run::Run;
-use crate::table::{Row, Table};
+use crate::table::{Row, Table, Tier};
 
 fn root() -> PathBuf {
     Path::new("../..").canonicalize().unwrap()
@@ -30,7 +30,9 @@ async fn run(rows: &[Row], options: Run) -> (TempDir, Run, Vec<State>, Vec<Outco
 }
 
 fn chosen(choice: Choice) -> Vec<Row> {
-    choice.select(&Table::read(&root()).unwrap().suites).unwrap()
+    let mut table = Table::read(&root()).unwrap();
+    table.add_release_campaigns();
+    choice.select(&table.suites).unwrap()
 }
 
 fn suites(choices: impl IntoIterator<Item = Choice>) -> Vec<String> {
@@ -52,6 +54,49 @@ fn the_parts_of_ci_run_each_suite_once() {
         suites([all()])
     );
     assert!(suites([Choice { full: true, ..all() }]).len() > suites([all()]).len());
+}
+
+#[test]
+fn a_release_passes_all_suites_and_each_campaign_with_options_that_it_has() {
+    let release = chosen(Choice { release: true, ..Choice::default() });
+    let table = Table::read(&root()).unwrap();
+    for suite in table.suites.iter().filter(|row| row.tier.is_some()) {
+        assert!(release.iter().any(|row| row.name == suite.name), "{}", suite.name);
+    }
+    // The suites of these are in the table.
+    for campaign in table.campaigns.iter().filter(|it| !["tests", "pools"].contains(&&*it.name)) {
+        assert!(!campaign.release.is_empty(), "{}", campaign.name);
+        let words = campaign.release.iter().flat_map(|form| form.split(' '));
+        for option in words.filter(|word| word.starts_with("--")) {
+            assert!(campaign.options.contains(option), "{} {option}", campaign.name);
+        }
+    }
+    let full = chosen(Choice { full: true, ..Choice::default() });
+    assert!(full.iter().all(|row| row.tier != Some(Tier::Release)));
+    let without = chosen(Choice { release: true, no_kubernetes: true, ..Choice::default() });
+    assert!(without.iter().all(|row| !row.starts_kubernetes() && row.name != "kubernetes"));
+}
+
+#[tokio::test]
+async fn a_continued_run_repeats_only_what_it_needs_and_says_what_has_not_run() {
+    let all = parse(&[
+        "step, run: echo",
+        "early, run: echo, tier: ci",
+        r#"measured, run: 'echo 1.02 >"$METAFS_EVIDENCE/figures"', tier: release, needs: [step]"#,
+        "broken, run: 'false', tier: full",
+        "after, run: echo, tier: release, needs: [broken]",
+    ])
+    .unwrap();
+    let from = |name: &str| Choice { release: true, from: Some(name.into()), ..Choice::default() };
+    assert!(from("typo").select(&all).unwrap_err().to_string().contains("no suite typo"));
+    let rows = from("measured").select(&all).unwrap();
+    let (_logs, run, states, _) = run(&rows, Run::default()).await;
+    assert_eq!(report::figures(&run, &rows), "\nmeasured: \n1.02\n");
+    assert_eq!(
+        report::verdict(&all, &rows, &states),
+        "\nPassed:\n  measured\n\nFailed:\n  broken\n\nNot run:\n  early, after\n\n\
+         To continue: e2e/test --release --from broken\n"
+    );
 }
 
 #[test]
