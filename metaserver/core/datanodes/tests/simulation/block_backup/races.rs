@@ -65,6 +65,21 @@ fn a_late_deletion_of_the_former_owner_misses_an_evicted_block() {
 }
 
 #[test]
+fn loads_that_fail_lose_nothing_and_are_repeated() {
+    let (mut world, id) = with_block();
+    world.evict(0, id);
+    world.store.failing_loads = 3;
+    world.sites[0].set_policy(path(id), StoragePolicy::Hot);
+    world.run_until(|world| {
+        assert_eq!((world.sites[0].cluster.status().missing, world.store.objects.len()), (0, 1));
+        world.replicas(0, id) == 1
+    });
+    assert_eq!(world.store.failing_loads, 0);
+    let cluster = &world.sites[0].cluster;
+    assert_eq!(cluster.datanodes[cluster.holders(id)[0]].contents[&id], cluster.written[&id]);
+}
+
+#[test]
 fn a_new_owner_dates_the_garbage_of_the_former_one_again() {
     let (mut world, id) = with_block();
     let next = world.restore_latest();

@@ -51,6 +51,8 @@ pub struct Store {
     pub archived: BTreeSet<u64>,
     /// The blocks whose objects it does not take.
     pub refused: BTreeSet<u64>,
+    /// So many loads fail at their DataNode, before the next one is tried.
+    pub failing_loads: u32,
     /// As when a check needs a former store that is gone.
     pub fails_checks: bool,
     /// The blocks of which a check has read an object.
@@ -154,6 +156,10 @@ impl Store {
                 }
                 _ => JobResult::Absent,
             },
+            (Stage::Read(..), Task::Load(_)) if self.failing_loads > 0 => {
+                self.failing_loads -= 1;
+                refused
+            }
             (Stage::Read(_, bytes), Task::Load(to)) => {
                 let target = cluster.datanodes.iter_mut().find(|d| d.uuid == to.datanode);
                 if target.is_some_and(|d| d.receive(*block, bytes)) {
