@@ -54,7 +54,7 @@ pub(crate) struct Leadership {
     /// The manager has inherited the recorded marks. From then on, it decides about them.
     pub decides_marks: bool,
     /// See [`crate::Datanodes::next_to_reread`].
-    pub to_reread: Vec<DamagedReplica>,
+    pub to_reread: Vec<Reread>,
     pub board: JobBoard,
     pub status: Option<BlocksStatus>,
     /// See [`crate::BlockLoad`], also for the next field.
@@ -87,9 +87,23 @@ pub(crate) struct Leadership {
 impl Leadership {
     /// Queues a replica for [`crate::Datanodes::next_to_reread`].
     pub fn reread(&mut self, replica: &DamagedReplica) {
-        if !self.to_reread.contains(replica) {
-            self.to_reread.push(replica.clone());
+        if self.to_reread.iter().all(|own| own.replica != *replica) {
+            self.to_reread.push(Reread::new(replica.clone()));
         }
+    }
+}
+
+/// A replica that may be damaged. It stays queued until a read has decided that.
+#[derive(Debug)]
+pub(crate) struct Reread {
+    pub replica: DamagedReplica,
+    /// When a read of it has last begun, or one of its DataNode has failed.
+    pub tried: Option<Instant>,
+}
+
+impl Reread {
+    pub fn new(replica: DamagedReplica) -> Self {
+        Self { replica, tried: None }
     }
 }
 

@@ -7,22 +7,17 @@ use std::time::{Duration, Instant};
 
 use metafs_frontend::Backend;
 use metafs_frontend::replicas::{Connector, verify};
-use metafs_namespace::blocks::damaged::DamagedReplica;
 use metafs_server_member::duty::{Duty, IDLE_PAUSE, Step, Term};
 
 use crate::state::{BlockManagementState, Member};
 
-/// Time until a failed read is repeated.
-const RETRY_AFTER: Duration = Duration::from_secs(60);
-
 pub(crate) struct Rereading {
     backend: Arc<dyn Backend>,
-    failed: Vec<(Instant, DamagedReplica)>,
 }
 
 impl Rereading {
     pub fn new(backend: Arc<dyn Backend>) -> Self {
-        Self { backend, failed: Vec::new() }
+        Self { backend }
     }
 }
 
@@ -31,9 +26,6 @@ impl Duty<BlockManagementState> for Rereading {
     const RUNS_BEFORE_TAKEOVER: bool = true;
 
     async fn lead(&mut self, Member { server, node }: &Member, _: Term) -> Step {
-        for (_, replica) in self.failed.extract_if(.., |own| own.0.elapsed() >= RETRY_AFTER) {
-            server.datanodes().reread(replica);
-        }
         let Some(pool) = node.view(|view| view.block_pool())?? else { return Ok(IDLE_PAUSE) };
         let Some((block, from)) = server.datanodes().next_to_reread(Instant::now()) else {
             return Ok(IDLE_PAUSE);
@@ -53,10 +45,11 @@ impl Duty<BlockManagementState> for Rereading {
             Ok(None) => tracing::warn!(%block, datanode, "a replica has no checksums"),
             Err(error) => {
                 tracing::warn!(%block, datanode, error, "cannot check a replica that was reported as corrupt");
-                self.failed
-                    .push((Instant::now(), DamagedReplica { block, datanode: datanode.clone() }));
+                server.datanodes().defer_rereads(datanode, Instant::now());
+                return Ok(Duration::ZERO);
             }
         }
+        server.datanodes().end_reread(datanode, &block);
         Ok(Duration::ZERO)
     }
 }

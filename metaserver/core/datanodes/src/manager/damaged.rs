@@ -11,6 +11,7 @@ use metafs_types::striping::row_id;
 
 use super::Findings;
 use crate::marks::{MAX_RECORDED, lacking};
+use crate::orders::Reread;
 use crate::state::{State, block};
 use crate::{Datanodes, ReplicaState};
 
@@ -34,7 +35,8 @@ pub(super) fn inherit<R: Rows + ?Sized>(
     state.marks.keep(inherited.iter().cloned());
     if let Some(leadership) = &mut state.leadership {
         leadership.changed.extend(inherited.iter().map(|own| own.block.id));
-        (leadership.to_reread, leadership.decides_marks) = (inherited, true);
+        leadership.to_reread = inherited.into_iter().map(Reread::new).collect();
+        leadership.decides_marks = true;
     }
     Ok(())
 }

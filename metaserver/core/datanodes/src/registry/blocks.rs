@@ -167,9 +167,13 @@ impl Datanodes {
         rules::needs_trimming(&block, &self.state.read().holders(block.id, now))
     }
 
-    /// Whether a block may have a replica on a DataNode that is expected back.
+    /// Whether a block may have a replica on a DataNode that is expected back, or one that may
+    /// prove intact.
     pub fn may_return(&self, version: impl Into<Version>, replication: u16, now: Instant) -> bool {
         let version: Version = version.into();
+        if self.state.read().awaits_reread(version.block.id, now) {
+            return true;
+        }
         if let Some(group) = version.group() {
             return self.group_may_return(&group, now);
         }

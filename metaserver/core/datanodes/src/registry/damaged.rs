@@ -1,16 +1,21 @@
 //! Marks replicas as damaged, and as intact again.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::Block;
 use metafs_namespace::blocks::damaged::DamagedReplica;
+use metafs_types::striping::row_id;
 
 use super::Datanodes;
 use crate::ReplicaState::{Damaged, Finalized};
 use crate::marks::{MAX_RECORDED, lacking};
+use crate::orders::Reread;
 use crate::rules::Holder;
 use crate::state::{State, block};
 use crate::{Location, Replica, ReplicaState};
+
+/// Time until a read that has decided nothing is repeated.
+const REREAD_PAUSE: Duration = Duration::from_secs(60);
 
 impl State {
     /// Finds a DataNode's finished replica of a version of a block, even if it is damaged.
@@ -41,8 +46,22 @@ impl State {
         Some(replica.state)
     }
 
+    /// Whether a live replica of a block or a group counts as damaged, but may be intact.
+    pub fn awaits_reread(&self, id: u64, now: Instant) -> bool {
+        let all = self.leadership.iter().flat_map(|own| &own.to_reread).map(|own| &own.replica);
+        all.filter(|own| row_id(own.block.id) == id).any(|own| {
+            let holder = self.finished_replica(&own.datanode, &own.block, now);
+            holder.is_some_and(|holder| holder.standing.is_live)
+        })
+    }
+
     pub fn decides_marks(&self) -> bool {
         self.leadership.as_ref().is_some_and(|own| own.decides_marks)
+    }
+
+    /// Whether this server keeps a mark that it has proposed as a leader, and that the row lacks.
+    fn has_lost_proposal(&self, recorded: &[DamagedReplica]) -> bool {
+        recorded.len() < MAX_RECORDED && !lacking(self.marks.kept(), recorded).is_empty()
     }
 
     /// Applies the marks that a leader has recorded, and removes those that it has ended.
@@ -91,7 +110,7 @@ impl Datanodes {
         loop {
             let Some(former) = followed(&self.state.read()) else { return Ok(()) };
             let recorded = read()?;
-            if recorded == former {
+            if recorded == former && !self.state.read().has_lost_proposal(&recorded) {
                 return Ok(());
             }
             // Another caller may have applied a newer row meanwhile.
@@ -103,22 +122,38 @@ impl Datanodes {
         }
     }
 
-    /// Queues a replica again whose read has failed.
-    pub fn reread(&self, replica: DamagedReplica) {
-        self.state.write().leadership.iter_mut().for_each(|own| own.reread(&replica));
-    }
-
-    /// Takes a replica of which it is uncertain whether it is damaged, and whose DataNode answers.
+    /// Returns a replica of which it is uncertain whether it is damaged, and whose DataNode answers.
+    /// It is returned again after a pause, until [`Self::end_reread`].
     pub fn next_to_reread(&self, now: Instant) -> Option<(Block, Location)> {
         let mut state = self.state.write();
         loop {
-            let answers = |uuid| state.datanodes.get(uuid).is_some_and(|own| !own.is_stale(now));
-            let mut waiting = state.leadership.as_ref()?.to_reread.iter();
-            let at = waiting.position(|own| answers(&own.datanode))?;
-            let next = state.leadership.as_mut()?.to_reread.remove(at);
-            if let Some(holder) = state.finished_replica(&next.datanode, &next.block, now) {
+            let is_due = |Reread { replica, tried }: &Reread| {
+                tried.is_none_or(|time| now >= time + REREAD_PAUSE)
+                    && state.datanodes.get(&replica.datanode).is_some_and(|own| !own.is_stale(now))
+            };
+            let at = state.leadership.as_ref()?.to_reread.iter().position(is_due)?;
+            let replica = state.leadership.as_mut()?.to_reread.remove(at).replica;
+            if let Some(holder) = state.finished_replica(&replica.datanode, &replica.block, now) {
+                // At the end of the queue, a replica that always fails holds up no other.
+                state.leadership.as_mut()?.to_reread.push(Reread { replica, tried: Some(now) });
                 return Some((block(&holder.replica), state.locate(&holder, now)?));
             }
         }
+    }
+
+    /// Records that a read has shown all that can be known about a replica.
+    pub fn end_reread(&self, uuid: &str, block: &Block) {
+        if let Some(leadership) = &mut self.state.write().leadership {
+            let is_it = |own: &DamagedReplica| own.block.id == block.id && own.datanode == uuid;
+            leadership.to_reread.retain(|own| !is_it(&own.replica));
+        }
+    }
+
+    /// Records that a read has failed. A DataNode that hangs would cost a timeout for each replica,
+    /// so all of them pause.
+    pub fn defer_rereads(&self, uuid: &str, now: Instant) {
+        let mut state = self.state.write();
+        let all = state.leadership.iter_mut().flat_map(|own| &mut own.to_reread);
+        all.filter(|own| own.replica.datanode == uuid).for_each(|own| own.tried = Some(now));
     }
 }

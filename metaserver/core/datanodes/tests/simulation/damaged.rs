@@ -185,6 +185,65 @@ fn a_leader_that_returns_drops_the_mark_of_a_replica_that_another_one_has_found_
 }
 
 #[test]
+fn a_former_leader_drops_a_mark_whose_proposal_was_lost() {
+    let mut cluster = Cluster::new(1);
+    cluster.write(1, &[0], false);
+    cluster.run(15);
+    let former = cluster.leader;
+    cluster.uncommitted = Some(Vec::new());
+    report(&cluster, 0);
+    cluster.run(3);
+    assert!(!cluster.uncommitted.take().unwrap().is_empty());
+    cluster.elect(former + 1);
+    cluster.servers[former].manager = None;
+    cluster.run(3);
+    assert_eq!(cluster.status().missing, 0);
+    assert!(!is_corrupt_at(&cluster, former));
+}
+
+/// Otherwise `fsck -delete` could remove a file because of a wrong report.
+#[test]
+fn a_block_may_return_until_its_doubtful_replica_was_read() {
+    let (mut cluster, _) = with_ruined_block();
+    cluster.run(2 * DEAD_AFTER);
+    let may_return =
+        |cluster: &Cluster| cluster.known().may_return(&first_replica(cluster).1, 1, cluster.now);
+    assert!(!may_return(&cluster));
+    cluster.elect(cluster.leader + 1);
+    cluster.run(3);
+    assert!(may_return(&cluster));
+    let (block, _) = cluster.known().next_to_reread(cluster.now).unwrap();
+    assert!(may_return(&cluster), "while it is being read");
+    cluster.known().end_reread(first_replica(&cluster).0, &block);
+    assert!(!may_return(&cluster));
+}
+
+#[test]
+fn a_failed_read_is_repeated_and_holds_up_only_the_replicas_of_its_datanode() {
+    let mut cluster = Cluster::new(2);
+    let ids = [0, 0, 1].map(|at| cluster.write(1, &[at], false));
+    cluster.run(15);
+    for Datanode { uuid, disk, .. } in &cluster.datanodes {
+        for &Replica { block: id, generation_stamp, length, .. } in disk.values() {
+            cluster.known().mark_damaged(
+                uuid,
+                &Block { id, generation_stamp, length },
+                cluster.now,
+            );
+        }
+    }
+    cluster.run(3);
+    cluster.elect(cluster.leader + 1);
+    cluster.run(3);
+    let next = |cluster: &Cluster| cluster.known().next_to_reread(cluster.now).map(|it| it.0.id);
+    assert_eq!(next(&cluster), Some(ids[0]));
+    cluster.known().defer_rereads(&cluster.datanodes[0].uuid, cluster.now);
+    assert_eq!([next(&cluster), next(&cluster)], [Some(ids[2]), None]);
+    cluster.run(60);
+    assert_eq!([next(&cluster), next(&cluster)], [Some(ids[1]), Some(ids[0])]);
+}
+
+#[test]
 fn a_new_leader_reads_a_replica_that_was_reported_only_to_it_as_a_follower() {
     let mut cluster = Cluster::new(1);
     cluster.write(1, &[0], false);
