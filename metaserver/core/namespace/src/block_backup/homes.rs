@@ -69,8 +69,7 @@ impl Home {
     /// shown nothing, only buckets with different names count as different.
     pub fn compare_places(&self, next: &Self, marker: StoreComparison) -> StoreComparison {
         let name = |home: &Self| match home.place.location().ok()? {
-            // An access point of S3 or OSS gives a bucket a second name.
-            Location::S3(at) => Some(at.bucket).filter(|name| !name.ends_with("alias")),
+            Location::S3(at) => Some(at.bucket).filter(|name| !is_access_point(name)),
             Location::Gcs(at) => Some(at.bucket),
             Location::Azure(at) => Some(format!("{}/{}", at.account, at.container)),
             Location::Tablestore(_) | Location::Directory(_) => None,
@@ -82,6 +81,11 @@ impl Home {
             marker
         }
     }
+}
+
+/// Whether `name` is that of an access point of S3 or OSS, which gives a bucket a second name.
+fn is_access_point(name: &str) -> bool {
+    ["alias", "--ol-s3", "--op-s3", ".mrap"].iter().any(|suffix| name.ends_with(suffix))
 }
 
 impl Era {
@@ -156,5 +160,30 @@ impl Eras {
     pub fn completing_era(&self) -> Option<u32> {
         let has_adopted = self.own().any(|era| !era.former.is_empty());
         self.open_for(&self.all.last()?.cluster).filter(|_| has_adopted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::StoreComparison::{Different, Same, Unknown};
+    use super::*;
+    use crate::settings::S3Location;
+
+    #[test]
+    fn without_a_marker_only_another_bucket_that_is_no_access_point_counts_as_a_copy() {
+        let home = |bucket: &str| {
+            let s3 = Some(S3Location { bucket: bucket.into(), ..S3Location::default() });
+            let place =
+                BlockPlace { prefix: "demo".into(), s3, gcs: None, azure: None, directory: None };
+            assert!(place.location().is_ok(), "{bucket}");
+            Home { backup: bucket.into(), place }
+        };
+        let original = home("blocks");
+        assert_eq!(original.compare_places(&home("copy"), Unknown), Different);
+        assert_eq!(original.compare_places(&home("copy"), Same), Same);
+        for name in ["blocks", "a-s3alias", "a-ossalias", "a--ol-s3", "a--op-s3", "abc.mrap"] {
+            assert_eq!(original.compare_places(&home(name), Unknown), Unknown, "{name}");
+            assert_eq!(home(name).compare_places(&original, Unknown), Unknown, "{name}");
+        }
     }
 }
