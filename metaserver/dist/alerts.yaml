@@ -467,6 +467,15 @@ groups:
           summary: The edits of the HDFS that moves in do not arrive
           description: "{{ or $labels.metafs_cluster $labels.job }}: The edits of the HDFS that moves in do not arrive. metactl status has the details."
           runbook_url: "docs/runbooks/following-stopped.md"
+      - alert: MetafsNameNodeRunning
+        expr: (max without (pod, instance) (metafs_health_problems{reason="NameNodeRunning"}) or last_over_time((max without (pod, instance) (metafs_health_problems{reason="NameNodeRunning"}))[2m:30s])) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A NameNode runs again after the takeover
+          description: "{{ or $labels.metafs_cluster $labels.job }}: A NameNode runs again after the takeover. metactl status has the details."
+          runbook_url: "docs/runbooks/namenode-running.md"
       - alert: MetafsZoneKeyMissing
         expr: (max without (pod, instance) (metafs_health_problems{reason="ZoneKeyMissing"}) or last_over_time((max without (pod, instance) (metafs_health_problems{reason="ZoneKeyMissing"}))[2m:30s])) > 0
         for: 5m

@@ -336,6 +336,7 @@ spec:
           (list "FilesNotBackedUp" "warning" "10m" "block-backup" "Some files cannot be backed up")
           (list "BlocksBorrowed" "warning" "60m" "block-backup" "Blocks depend on another backup or a former store")
           (list "FollowingStopped" "warning" "15m" "following-stopped" "The edits of the HDFS that moves in do not arrive")
+          (list "NameNodeRunning" "critical" "1m" "namenode-running" "A NameNode runs again after the takeover")
           (list "ZoneKeyMissing" "critical" "5m" "kms" "The KMS lacks the key of an encryption zone")
           (list "KmsFailing" "warning" "5m" "kms" "The KMS gives no keys for new files")
           (list "SnapshotScheduleFailing" "warning" "15m" "snapshot-schedule" "A snapshot schedule fails or is overdue")

@@ -121,6 +121,39 @@ async fn the_takeover_needs_the_journal_of_a_seal_and_a_heartbeat_after_the_requ
 }
 
 #[tokio::test]
+async fn a_namenode_that_answers_after_the_takeover_is_reported_until_it_stops() {
+    with_cluster(one_server(), TIMEOUT * 3, async |cluster| {
+        cluster.metactl_ok(["move-in", "import", SAMPLE]).await?;
+        let (server, only) = (cluster.server(0), [addresses(cluster)[0]]);
+        seal_with(cluster, &only, None).await?;
+        let admin = server.admin();
+        let mut datanode = Reporter::register(0, server.rpc_address()).await?;
+        datanode.full_report(0, encode_report(std::iter::empty())).await?;
+        let is_possible = async || Ok(admin.move_in().await?.obstacles.is_empty().then_some(()));
+        eventually("the end of all obstacles", TIMEOUT, is_possible).await?;
+        let request = TakeOverRequest::default();
+        datanode.live_during(async { anyhow::Ok(admin.take_over(&request).await?) }).await?;
+
+        let namenode = TcpListener::bind(only[0].1).await?;
+        let serve = async {
+            loop {
+                let (mut stream, _) = namenode.accept().await?;
+                stream.read_exact(&mut [0; 7]).await?;
+                stream.write_all(b"Hadoop IPC port").await?;
+            }
+        };
+        let running = async || Ok(admin.move_in().await?.running_name_nodes.pop_first());
+        tokio::select! {
+            failed = serve => return failed,
+            id = eventually("the alarm", TIMEOUT, running) => ensure!(id? == "nn1"),
+        }
+        drop(namenode);
+        eventually("its end", TIMEOUT, async || Ok(running().await?.is_none().then_some(()))).await
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn without_shared_edits_the_takeover_reads_the_sealed_directory_after_the_heartbeats() {
     with_cluster(one_server(), TIMEOUT * 3, async |cluster| {
         cluster.metactl_ok(["move-in", "import", SAMPLE]).await?;

@@ -88,6 +88,7 @@ REASONS = {
     "SnapshotScheduleFailing": 15,
     "UserLimitExceeded": 15,
     "FollowingStopped": 15,
+    "NameNodeRunning": 1,
 }
 COUNTS |= {f'health_problems{{reason="{name}"}}': (name, wait) for name, wait in REASONS.items()}
 HEALTHY |= dict.fromkeys(COUNTS, 0)

@@ -38,6 +38,9 @@ pub struct MoveInStatus {
     /// The RPC addresses of the NameNodes.
     #[serde(default)]
     pub name_node_addresses: BTreeMap<String, String>,
+    /// The NameNodes that answer there, between the takeover and the finalization.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub running_name_nodes: BTreeSet<String>,
     /// The [`SealRequest::journal`] of a seal. The takeover must read it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub journal: Option<String>,

@@ -7,10 +7,11 @@ use metafs_server_member::duty::spawn;
 use metafs_server_member::replica::Replica;
 use metafs_server_process::tasks::Tasks;
 
+use crate::former_name_nodes::FormerNameNodes;
 use crate::inline_files::InlineFiles;
 use crate::state::{Member, MigrationState};
 
-/// Starts the duty that acts like a frontend.
+/// Starts the duties, one of which acts like a frontend.
 pub fn start_with_backend(
     server: &Arc<MigrationState>,
     node: &Arc<Replica>,
@@ -18,5 +19,6 @@ pub fn start_with_backend(
     tasks: &mut Tasks,
 ) {
     let member = Member { server: server.clone(), node: node.clone() };
+    spawn(tasks, &member, || FormerNameNodes);
     spawn(tasks, &member, move || InlineFiles::new(backend.clone()));
 }

@@ -5,10 +5,12 @@
 //!
 //! - `routes`: takes the edits and tokens of HDFS, the cutover, and the steps of the way back.
 //! - `cutover`: the facts on which a cutover rests: seals, DataNodes, policies and zones.
+//! - `former_name_nodes`: reports a NameNode that runs again after the takeover.
 //! - `inline_files`: moves inline files to DataNodes, because HDFS has none.
 
 mod cutover;
 mod duties;
+mod former_name_nodes;
 mod inline_files;
 mod routes;
 mod state;

@@ -1,5 +1,6 @@
 //! What a leader remembers about a migration, and what it asks of other features.
 
+use std::collections::BTreeSet;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,11 +32,18 @@ pub struct MigrationState {
     security: Box<dyn SecurityFacts>,
     seals: Confirmations,
     move_problem: Mutex<Option<String>>,
+    running_name_nodes: Mutex<BTreeSet<String>>,
 }
 
 impl MigrationState {
     pub fn new(server: Arc<ServerState>, security: Box<dyn SecurityFacts>) -> Self {
-        Self { server, security, seals: Confirmations::default(), move_problem: Mutex::default() }
+        Self {
+            server,
+            security,
+            seals: Confirmations::default(),
+            move_problem: Mutex::default(),
+            running_name_nodes: Mutex::default(),
+        }
     }
 
     pub(crate) fn security(&self) -> &dyn SecurityFacts {
@@ -49,6 +57,11 @@ impl MigrationState {
     /// Why this leader has last failed to move an inline file for the way back to HDFS.
     pub(crate) fn move_problem(&self) -> &Mutex<Option<String>> {
         &self.move_problem
+    }
+
+    /// The ids of the NameNodes that have answered this leader after the takeover.
+    pub(crate) fn running_name_nodes(&self) -> &Mutex<BTreeSet<String>> {
+        &self.running_name_nodes
     }
 }
 

@@ -34,6 +34,13 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
             }
         }
         MovePhase::TakenOver => {
+            for id in &status.running_name_nodes {
+                let text = format!(
+                    "The NameNode {id} of the former HDFS is running. Stop it: DataNodes that obey \
+                     it delete newer blocks."
+                );
+                found.add(Reason::NameNodeRunning, text);
+            }
             let blocks = status.held_blocks;
             let size = crate::human::size(status.held_bytes);
             let text = format!(

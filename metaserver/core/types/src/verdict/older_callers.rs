@@ -14,6 +14,7 @@ const ADDED: &[(Reason, Format)] = &[
     (Reason::UserLimitExceeded, Format::V6),
     (Reason::ErasureCodingTooWide, Format::V6),
     (Reason::FilesNotBackedUp, Format::V7),
+    (Reason::NameNodeRunning, Format::V7),
 ];
 
 /// Adds the problems that are newer than the format `known` to the security problems. Only there

@@ -70,6 +70,7 @@ reasons! {
     Critical ZoneKeyMissing "kms" "The KMS lacks the key of an encryption zone.",
     Critical AuthenticationDiffers "security-problem" "The members do not authenticate alike.",
     Critical RangerTagsOld "security-problem" "Ranger's tags are missing or outdated.",
+    Critical NameNodeRunning "namenode-running" "A NameNode runs again after the takeover.",
     Critical RecoveryFailed "recovery-failed" "The restore has failed.",
     Critical BlocksFromFuture "unknown-blocks" "Blocks are newer than the namespace.",
     Critical StoreDamaged "store-damaged" "The volume of a server is damaged.",

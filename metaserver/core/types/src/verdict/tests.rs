@@ -371,6 +371,8 @@ fn a_cluster_that_moves_in_is_neither_healthy_nor_blamed_for_the_blocks_of_hdfs(
         assert_eq!(with_move(changes), [FollowingStopped, Following]);
     }
     assert_eq!(with_move(json!({"phase": "TakenOver"})), [BlocksUnchecked, MoveNotFinalized]);
+    let unsealed = json!({"phase": "TakenOver", "runningNameNodes": ["a"]});
+    assert_eq!(with_move(unsealed), [NameNodeRunning, BlocksUnchecked, MoveNotFinalized]);
     assert_eq!(with_move(json!({"phase": "Finalized"})), [BlocksUnchecked]);
 }
 

@@ -151,6 +151,7 @@ fn status_with(
         stopped: record.stopped,
         name_nodes: record.name_nodes.into_iter().map(|(id, seal)| (id, seal.is_some())).collect(),
         name_node_addresses: record.addresses,
+        running_name_nodes: server.running_name_nodes().lock().clone(),
         journal: server.seals().journal(),
         sealed_directories: server.seals().directories(),
         data_nodes: reporting_datanodes(server),
