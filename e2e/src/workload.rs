@@ -135,6 +135,10 @@ pub struct Recorder {
     rejected_by_standbys: Mutex<BTreeMap<String, String>>,
 }
 
+fn is_acknowledged_write(operation: &Operation<Input, Output>) -> bool {
+    operation.input.is_write() && operation.output == Some(Output::Done)
+}
+
 impl Recorder {
     /// Creates the first directories below `root`.
     pub async fn new(root: &str, client: &mut Client) -> anyhow::Result<Self> {
@@ -167,6 +171,15 @@ impl Recorder {
         join_all(clients).await;
     }
 
+    /// Stops the clients once they have a successful write. The faults of a round can leave no time
+    /// for one, and its check would then show nothing.
+    pub async fn stop_after_a_write(&self) -> anyhow::Result<()> {
+        let has_one = || self.histories.lock().values().flatten().any(is_acknowledged_write);
+        let written = eventually("a write", TIMEOUT, async || Ok(has_one().then_some(()))).await;
+        self.stop();
+        written
+    }
+
     /// Stops the clients after their current operation.
     pub fn stop(&self) {
         self.stop.store(true, Ordering::Relaxed);
@@ -196,9 +209,7 @@ impl Recorder {
             };
             stats.answered += count(|operation| operation.output.is_some());
             stats.unknown += count(|operation| operation.output.is_none());
-            stats.acknowledged += count(|operation| {
-                operation.input.is_write() && operation.output == Some(Output::Done)
-            });
+            stats.acknowledged += count(is_acknowledged_write);
             self.check(path, history)?;
         }
         Ok(stats)

@@ -320,8 +320,8 @@ async fn run_round(
     let faults = async {
         let stats = faults::inject(cluster, &steps).await;
         stop.store(true, Ordering::Relaxed);
-        recorder.stop();
-        stats
+        let written = recorder.stop_after_a_write().await;
+        stats.and_then(|stats| written.map(|()| stats))
     };
     let clients = recorder.run_clients(CLIENTS, &endpoints, seed);
     let ((), faults, joined) = tokio::join!(clients, faults, additional_member);

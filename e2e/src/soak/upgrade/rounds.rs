@@ -93,8 +93,8 @@ impl Rounds {
         let disturb_and_stop = async {
             let faults = disturb.await;
             stop.store(true, Ordering::Relaxed);
-            recorder.stop();
-            faults
+            let written = recorder.stop_after_a_write().await;
+            faults.and_then(|faults| written.map(|()| faults))
         };
         let (faults, (), ()) = tokio::join!(
             disturb_and_stop,
