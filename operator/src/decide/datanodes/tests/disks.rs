@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use k8s_openapi::api::policy::v1::PodDisruptionBudgetSpec;
-use metafs_admin_api::{BlocksStatus, DatanodesStatus, Redundancy};
+use metafs_admin_api::{BlocksStatus, DatanodesStatus, NeededGroup, Redundancy};
 use metafs_crds::DataNodes;
 
 use super::eviction_api::{self, Pod};
@@ -46,6 +46,9 @@ pub struct World {
     pub nodes: Vec<Node>,
     /// The replication of each block.
     pub replication: Vec<usize>,
+    /// How many copies of each block can restore it. An erasure-coded group needs several. Any of
+    /// them do here, because the operator never learns their indices.
+    needed: Vec<usize>,
     pub template: u32,
     pub may_retain: bool,
     /// The leader is of 0.2.0.
@@ -66,6 +69,7 @@ impl World {
         let mut world = Self {
             nodes: places.iter().map(node).collect(),
             replication: replication.into(),
+            needed: vec![1; replication.len()],
             template: 0,
             may_retain: true,
             is_old: false,
@@ -80,6 +84,15 @@ impl World {
         }
         world.settle();
         world
+    }
+
+    /// Adds an erasure-coded group.
+    pub fn add_group(&mut self, data: usize, parity: usize) {
+        let block = self.replication.len();
+        self.replication.push(data + parity);
+        self.needed.push(data);
+        self.nodes[..data].iter_mut().for_each(|node| _ = node.blocks.insert(block));
+        self.settle();
     }
 
     /// Lets pods start and the operator work, while no block is copied.
@@ -123,6 +136,11 @@ impl World {
         self.nodes.iter().filter(|node| node.blocks.contains(&block)).count()
     }
 
+    /// How many disks a block can lose. `None`: it is lost.
+    pub fn spares_of(&self, block: usize) -> Option<usize> {
+        self.copies_of(block).checked_sub(self.needed[block])
+    }
+
     /// The DataNodes on which the leader counts a replica.
     fn counted(&self, block: usize) -> Vec<usize> {
         let has = |node: &Node| !node.is_dead && node.reported.1.contains(&block);
@@ -132,8 +150,10 @@ impl World {
     /// Makes one copy that the leader would order, in another rack if possible.
     pub fn copy(&mut self, block: usize) -> bool {
         let counted = self.counted(block);
-        let source = counted.iter().map(|n| &self.nodes[*n]).find(|node| node.serves());
-        let Some(rack) = source.map(|node| node.rack) else { return false };
+        let mut sources = counted.iter().map(|n| &self.nodes[*n]).filter(|node| node.serves());
+        let Some(rack) = sources.nth(self.needed[block] - 1).map(|node| node.rack) else {
+            return false;
+        };
         let lacks = counted.len() < self.replication[block];
         let targets = self.nodes.iter_mut().filter(|n| n.serves() && !n.blocks.contains(&block));
         let target = targets.min_by_key(|node| (node.rack == rack, node.blocks.len()));
@@ -231,14 +251,26 @@ impl World {
         (known.survives_two, known.survives_rack) = (true, true);
         for (block, replication) in self.replication.iter().enumerate() {
             let (id, counted) = (block as u64, self.counted(block));
-            let racks: BTreeSet<u32> = counted.iter().map(|n| self.nodes[*n].rack).collect();
-            match counted[..] {
-                [] => known.missing.push(id),
-                [n] => _ = known.last_replicas.insert(answer.datanodes[n].uuid.clone(), id),
-                _ => known.survives_rack &= racks.len() > 1,
+            let needed = self.needed[block];
+            let uuids = counted.iter().map(|n| answer.datanodes[*n].uuid.clone());
+            if counted.len() < needed {
+                known.missing.push(id);
             }
-            known.survives_two &= counted.len() != 2;
-            if (1..*replication).contains(&counted.len()) {
+            if counted.len() <= needed {
+                known.last_replicas.extend(uuids.clone().map(|uuid| (uuid, id)));
+            }
+            if counted.len() == needed && needed > 1 {
+                let group = NeededGroup { id, open_file: None };
+                known.groups_without_spare.extend(uuids.map(|uuid| (uuid, group.clone())));
+            }
+            // A single replica shows only in `last_replicas`.
+            if counted.len() >= needed.max(2) {
+                let rack = |n: &usize| self.nodes[*n].rack;
+                let outside = |n| counted.iter().filter(|other| rack(other) != rack(n)).count();
+                known.survives_rack &= counted.iter().all(|n| outside(n) >= needed);
+                known.survives_two &= counted.len() >= needed + 2;
+            }
+            if (needed..*replication).contains(&counted.len()) {
                 let have = u32::try_from(counted.len()).unwrap();
                 known.fewest_replicas = Some(known.fewest_replicas.map_or(have, |n| n.min(have)));
                 known.under_replicated.push(id);

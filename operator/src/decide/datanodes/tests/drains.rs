@@ -279,14 +279,14 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-/// Loses a disk, if each block keeps a copy. One eviction may be allowed already, so the operator
-/// has to see the loss in time if only one copy is left.
+/// Loses a disk, if each block has a spare. One eviction may be allowed already, so the operator
+/// has to see the loss in time if it was the last spare.
 fn lose_disk(world: &mut World, n: usize) {
-    let fewest = world.nodes[n].blocks.iter().map(|block| world.copies_of(*block)).min();
-    if fewest != Some(1) {
+    let fewest = world.nodes[n].blocks.iter().filter_map(|block| world.spares_of(*block)).min();
+    if fewest != Some(0) {
         world.end_pod(n, true);
     }
-    if fewest == Some(2) {
+    if fewest == Some(1) {
         world.reconcile();
     }
 }
@@ -296,10 +296,13 @@ proptest! {
     fn no_eviction_and_no_rollout_loses_a_block_and_both_go_on_in_the_end(
         places in proptest::sample::select(vec![&APART[..], &SHARED_MACHINE, &TWO_RACKS]),
         replication in proptest::collection::vec(1..5usize, 1..4),
+        parity in proptest::option::of(1..3usize),
         may_retain in proptest::bool::weighted(0.8),
         events in proptest::collection::vec((event(), 0..30usize), 0..300),
     ) {
         let mut world = World::new(places, &replication);
+        parity.into_iter().for_each(|parity| world.add_group(2, parity));
+        let blocks = world.replication.len();
         world.may_retain = may_retain;
         for (event, number) in events {
             let n = number % places.len();
@@ -308,7 +311,7 @@ proptest! {
                 Event::Observe => world.observe(),
                 Event::Write => _ = world.write(),
                 Event::Start => world.start(n),
-                Event::Copy => _ = world.copy(number % replication.len()),
+                Event::Copy => _ = world.copy(number % blocks),
                 Event::Evict { loses_disk } => _ = world.evict(n, loses_disk),
                 Event::Cordon(is_cordoned) => world.nodes[n].is_cordoned = is_cordoned,
                 Event::Crash => world.crash(n),
@@ -317,7 +320,7 @@ proptest! {
                 Event::DeleteClaim => world.nodes[n].is_claim_deleted |= world.nodes[n].serves(),
                 Event::ChangeTemplate => world.template += 1,
             }
-            let lost = (0..replication.len()).find(|block| world.copies_of(*block) == 0);
+            let lost = (0..blocks).find(|block| world.spares_of(*block).is_none());
             prop_assert_eq!(lost, None, "{:?} of {}: {:?}", event, n, world.nodes);
         }
         world.may_retain = true;
