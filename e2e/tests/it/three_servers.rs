@@ -194,6 +194,7 @@ async fn an_interrupted_import_continues_only_with_its_own_export() {
             let result = other.metactl_ok(["import", file]).await;
             ensure!(format!("{result:?}").contains(cause), "{result:?}");
         }
+        other.metactl_fails(["export", "-"], "the namespace is incomplete").await?;
         other.metactl_ok(["import", &whole]).await?;
         let (before, after) = (cluster.server(0).status().await?, other.server(0).status().await?);
         ensure!(after.namespace.checksum == before.namespace.checksum);

@@ -139,7 +139,11 @@ pub async fn import(cluster: &ClusterClient, file: &Path) -> anyhow::Result<Stri
     let progress = Progress::new(imported(0, total));
     let (_, client) = cluster.elected_leader().await?;
     let parts = tokio_util::io::ReaderStream::with_capacity(input, PART).map_ok(Vec::from);
-    progress.during(upload(&client, parts, total, &progress)).await?;
+    let uploaded = progress.during(upload(&client, parts, total, &progress)).await;
+    uploaded.map_err(|error| match error.is_temporary() {
+        true => anyhow::Error::new(error).context("the import was interrupted; run it again"),
+        false => error.into(),
+    })?;
     let (status, _) = cluster.elected_leader().await?;
     Ok(format!(
         "imported {} directories and {} files\n",

@@ -174,6 +174,9 @@ fn headline(facts: &Facts<'_>, found: &Found) -> String {
         _ if found.has_any(&[Reason::Following]) => {
             "The cluster follows HDFS, and serves no client until it takes over."
         }
+        _ if found.has_any(&[Reason::Importing]) => {
+            "The cluster refuses writes until its import ends."
+        }
         _ if found.has_any(&[Reason::Draining]) => "The cluster refuses writes because of a drain.",
         _ if found.0.iter().all(|problem| problem.reason == Reason::PreparingMoveOut) => {
             "The cluster serves its clients, and prepares the way back to HDFS."

@@ -1,4 +1,4 @@
-//! The problems of a move from HDFS.
+//! The problems of an import, and of a move from HDFS.
 
 use super::{Facts, Found, Reason};
 use crate::{MoveInStatus, MovePhase, Restriction};
@@ -16,7 +16,13 @@ pub(super) fn check(facts: &Facts<'_>, found: &mut Found) {
     if facts.best().is_some_and(|best| best.restrictions().contains(Restriction::AwaitingImport)) {
         found.add(Reason::Following, "The cluster waits for `metactl move-in import`.");
     }
-    let Some(status) = status(facts) else { return };
+    let Some(status) = status(facts) else {
+        let import = Restriction::Importing;
+        if facts.best().is_some_and(|best| best.restrictions().contains(import)) {
+            found.add(Reason::Importing, format!("{} {}", import.message(), import.remedy()));
+        }
+        return;
+    };
     match status.phase {
         MovePhase::Following if status.importing => {
             found.add(Reason::Following, "The image of HDFS is being imported.");

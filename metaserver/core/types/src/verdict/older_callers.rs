@@ -15,6 +15,7 @@ const ADDED: &[(Reason, Format)] = &[
     (Reason::ErasureCodingTooWide, Format::V6),
     (Reason::FilesNotBackedUp, Format::V7),
     (Reason::NameNodeRunning, Format::V7),
+    (Reason::Importing, Format::V7),
 ];
 
 /// Adds the problems that are newer than the format `known` to the security problems. Only there

@@ -124,6 +124,7 @@ reasons! {
     Warning FilesSetAside "store-damaged" "A server has set its former files aside.",
     Warning NotSpread "manifest" "One Kubernetes node runs a majority of the voters.",
     Notice Recovering "" "A restore runs, and clients wait.",
+    Notice Importing "" "An import has not ended, so the namespace is incomplete.",
     Notice LookingForBackup "backup-exists" "A new cluster looks for a backup, and clients wait.",
     Notice HandedOver "" "The cluster has handed over to HDFS, and will never serve again.",
     Notice StoppedForMoveOut "" "The cluster has stopped for the way back to HDFS; clients wait.",

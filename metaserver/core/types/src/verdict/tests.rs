@@ -377,6 +377,11 @@ fn a_cluster_that_moves_in_is_neither_healthy_nor_blamed_for_the_blocks_of_hdfs(
 }
 
 #[test]
+fn a_cluster_with_an_unfinished_import_is_not_healthy() {
+    assert_eq!(with_leader(json!({"vitals": {"restrictions": ["Importing"]}})), [Importing]);
+}
+
+#[test]
 fn a_cluster_that_moves_out_tells_its_phase_and_is_not_blamed_for_the_blocks_of_hdfs() {
     let in_phase = |phase: &str| {
         let storage = json!({"hasBlockPool": true, "blocks": null});

@@ -7,13 +7,14 @@ use axum::body::{Body, BodyDataStream};
 use futures::stream::{self, FuturesOrdered};
 use futures::{Stream, StreamExt as _, TryStreamExt as _, poll};
 use metafs_admin_api::{Call, Done, ErrorCode};
+use metafs_namespace::Restriction::{Importing, RestoreFailed, Restoring};
 use metafs_namespace::command::ImportChunk;
 use metafs_namespace::export::{self, Importer};
-use metafs_namespace::{Op, RowsError, View};
+use metafs_namespace::{Op, Restriction, Restrictions, RowsError, View};
 use metafs_server_member::admin::read;
 use metafs_server_member::replica::Replica;
 use metafs_server_process::admin_port::{AdminError, done};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 
 use crate::state::AdminState;
 
@@ -33,13 +34,18 @@ pub async fn export(admin: AdminState, _: Call) -> Result<Body, AdminError> {
     let node = admin.node()?.clone();
     node.read().await?;
     let (parts, receiver) = mpsc::channel(MAX_BUFFERED_PARTS);
+    let (refuse, refusal) = oneshot::channel();
     tokio::task::spawn_blocking(move || {
-        if let Err(error) = write_export(&node, &parts) {
+        if let Err(error) = write_export(&node, refuse, &parts) {
             tracing::error!(%error, "export failed");
             // This aborts the response, so that the reader notices the error.
             let _ = parts.blocking_send(Err(error));
         }
     });
+    if let Ok(cause) = refusal.await {
+        let message = format!("nothing was exported. {} {}", cause.message(), cause.remedy());
+        return Err(AdminError::new(ErrorCode::Conflict, message));
+    }
     let body =
         stream::unfold(
             receiver,
@@ -48,12 +54,24 @@ pub async fn export(admin: AdminState, _: Call) -> Result<Body, AdminError> {
     Ok(Body::from_stream(body))
 }
 
+/// Returns why the rows are no whole namespace. A cluster that imported them would be damaged.
+fn incompleteness(restrictions: Restrictions) -> Option<Restriction> {
+    restrictions.iter().find(|it| matches!(it, Importing | Restoring | RestoreFailed))
+}
+
+/// It uses or drops `refuse` before the first part.
 fn write_export(
     node: &Replica,
+    refuse: oneshot::Sender<Restriction>,
     parts: &mpsc::Sender<Result<Vec<u8>, RowsError>>,
 ) -> Result<(), RowsError> {
     node.with_snapshot(|rows| {
         let view = View::new(rows)?;
+        if let Some(cause) = incompleteness(view.restrictions()?) {
+            let _ = refuse.send(cause);
+            return Ok(());
+        }
+        drop(refuse);
         let closed = |_| RowsError::Storage("the client closed the connection".into());
         parts.blocking_send(Ok(export::header(&view)?)).map_err(closed)?;
         let (mut last_key, mut rows) = (Vec::new(), 0);
