@@ -34,7 +34,7 @@ pub async fn export(admin: AdminState, _: Call) -> Result<Body, AdminError> {
     let node = admin.node()?.clone();
     node.read().await?;
     let (parts, receiver) = mpsc::channel(MAX_BUFFERED_PARTS);
-    let (refuse, refusal) = oneshot::channel();
+    let (refuse, refused) = oneshot::channel();
     tokio::task::spawn_blocking(move || {
         if let Err(error) = write_export(&node, refuse, &parts) {
             tracing::error!(%error, "export failed");
@@ -42,7 +42,7 @@ pub async fn export(admin: AdminState, _: Call) -> Result<Body, AdminError> {
             let _ = parts.blocking_send(Err(error));
         }
     });
-    if let Ok(cause) = refusal.await {
+    if let Ok(cause) = refused.await {
         let message = format!("nothing was exported. {} {}", cause.message(), cause.remedy());
         return Err(AdminError::new(ErrorCode::Conflict, message));
     }
