@@ -59,11 +59,6 @@ impl State {
         self.leadership.as_ref().is_some_and(|own| own.decides_marks)
     }
 
-    /// Whether this server keeps a mark that it has proposed as a leader, and that the row lacks.
-    fn has_lost_proposal(&self, recorded: &[DamagedReplica]) -> bool {
-        recorded.len() < MAX_RECORDED && !lacking(self.marks.kept(), recorded).is_empty()
-    }
-
     /// Applies the marks that a leader has recorded, and removes those that it has ended.
     pub fn follow_marks(&mut self, recorded: Vec<DamagedReplica>, now: Instant) {
         // A full row also lacks the marks that more urgent ones have displaced.
@@ -110,7 +105,7 @@ impl Datanodes {
         loop {
             let Some(former) = followed(&self.state.read()) else { return Ok(()) };
             let recorded = read()?;
-            if recorded == former && !self.state.read().has_lost_proposal(&recorded) {
+            if recorded == former {
                 return Ok(());
             }
             // Another caller may have applied a newer row meanwhile.

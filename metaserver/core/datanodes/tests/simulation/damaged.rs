@@ -184,23 +184,6 @@ fn a_leader_that_returns_drops_the_mark_of_a_replica_that_another_one_has_found_
     assert_eq!((cluster.status().missing, cluster.view().damaged_replicas().unwrap()), (0, vec![]));
 }
 
-#[test]
-fn a_former_leader_drops_a_mark_whose_proposal_was_lost() {
-    let mut cluster = Cluster::new(1);
-    cluster.write(1, &[0], false);
-    cluster.run(15);
-    let former = cluster.leader;
-    cluster.uncommitted = Some(Vec::new());
-    report(&cluster, 0);
-    cluster.run(3);
-    assert!(!cluster.uncommitted.take().unwrap().is_empty());
-    cluster.elect(former + 1);
-    cluster.servers[former].manager = None;
-    cluster.run(3);
-    assert_eq!(cluster.status().missing, 0);
-    assert!(!is_corrupt_at(&cluster, former));
-}
-
 /// Otherwise `fsck -delete` could remove a file because of a wrong report.
 #[test]
 fn a_block_may_return_until_its_doubtful_replica_was_read() {
