@@ -279,6 +279,8 @@ impl Manager {
         let lost = self.lost.take(STEP);
         ids.extend(&lost);
         ids.extend(self.backlog.take(STEP));
+        // They wait in no queue, because the operator restarts the next DataNode by their result.
+        ids.extend(self.topology.take_due_groups().from(0));
         if !round.awaits_reports {
             ids.extend(self.write_offs.advance(view, &self.findings.missing, now)?);
         }
@@ -372,7 +374,6 @@ impl Manager {
         self.topology.note_registrations(&self.datanodes, round);
         let has_changed =
             self.datanodes.state.read_slice(|state| self.topology.update(state, round));
-        backlog.insert_all(&self.topology.take_due_groups());
         if self.recheck.is_due(postponed.len(), has_changed, round.now)
             || permissions != self.permissions
         {

@@ -184,6 +184,33 @@ fn a_leader_that_returns_drops_the_mark_of_a_replica_that_another_one_has_found_
     assert_eq!((cluster.status().missing, cluster.view().damaged_replicas().unwrap()), (0, vec![]));
 }
 
+#[test]
+fn a_mark_whose_proposal_was_lost_hides_no_replica_and_decides_nothing_before_a_read() {
+    let mut cluster = Cluster::new(1);
+    cluster.write(1, &[0], false);
+    cluster.run(15);
+    let former = cluster.leader;
+    cluster.uncommitted = Some(Vec::new());
+    report(&cluster, 0);
+    cluster.run(3);
+    assert!(!cluster.uncommitted.take().unwrap().is_empty());
+    cluster.elect(former + 1);
+    cluster.servers[former].manager = None;
+    cluster.run(2 * DEAD_AFTER);
+    let (_, block) = first_replica(&cluster);
+    assert_eq!((cluster.status().missing, cluster.commands), (0, 0));
+    assert_eq!(cluster.servers[former].known.locations(&block, cluster.now).len(), 1);
+
+    cluster.elect(former);
+    cluster.run(3);
+    assert!(cluster.known().may_return(&block, 1, cluster.now));
+    assert_eq!(cluster.known().next_to_reread(cluster.now).unwrap().0, block);
+    cluster.known().mark_intact(&cluster.datanodes[0].uuid, &block, cluster.now);
+    cluster.run(3);
+    assert_eq!((cluster.status().missing, cluster.commands), (0, 0));
+    assert!(!is_corrupt_at(&cluster, former));
+}
+
 /// Otherwise `fsck -delete` could remove a file because of a wrong report.
 #[test]
 fn a_block_may_return_until_its_doubtful_replica_was_read() {

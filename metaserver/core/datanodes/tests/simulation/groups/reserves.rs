@@ -63,6 +63,29 @@ fn restarts_use_up_the_spare_of_an_open_group_whose_writer_is_idle() {
 }
 
 #[test]
+fn an_open_group_is_checked_after_a_restart_although_many_blocks_wait() {
+    let mut cluster = Cluster::new(6);
+    let others = Vec::from_iter((0..9000).map(|_| cluster.write(1, &[5], false)));
+    let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
+    let group = cluster.stored(id).unwrap().block.block;
+    for (id, datanode) in (id..).zip(&mut cluster.datanodes[..4]) {
+        datanode.store(replica(Block { id, ..group }, ReplicaState::BeingWritten));
+    }
+    cluster.run(15);
+    cluster.back_up();
+    others.into_iter().for_each(|id| cluster.delete(id));
+    for at in [0, 1] {
+        assert_eq!(needed(&mut cluster, 5).1, [0; 0]);
+        cluster.datanodes[at].kill();
+        cluster.datanodes[at].is_down = false;
+    }
+    assert_eq!(cluster.status().waiting_for_backup, 9000);
+    // This queues them. A step takes 4,096 in the order of their ids, and groups have the highest.
+    cluster.back_up();
+    assert_eq!(needed(&mut cluster, 2).1, [2, 3, 4]);
+}
+
+#[test]
 fn a_datanode_that_may_have_moved_before_its_first_byte_is_no_spare() {
     let mut cluster = Cluster::new(6);
     let id = cluster.begin_group(&[0, 1, 2, 3, 4]);
