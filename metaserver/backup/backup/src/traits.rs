@@ -123,6 +123,15 @@ pub trait Snapshot {
         Ok(false)
     }
 
+    /// Whether a restore could make use of these rows. Those of an unfinished import are no
+    /// namespace.
+    ///
+    /// # Errors
+    /// If rows cannot be read.
+    fn is_restorable(&self) -> Result<bool, ReplicaError> {
+        Ok(true)
+    }
+
     /// About how many rows a base backup has.
     fn estimated_rows(&self) -> u64;
 

@@ -140,6 +140,14 @@ impl Snapshot for ReplicaSnapshot<'_> {
         self.view.may_have_writers().map_err(unreadable)
     }
 
+    fn is_restorable(&self) -> Result<bool, ReplicaError> {
+        if !self.view.is_importing() {
+            return Ok(true);
+        }
+        // With this mark, a restored cluster repeats the import of the HDFS's image.
+        Ok(self.view.move_in().map_err(unreadable)?.is_some_and(|record| record.is_replacing))
+    }
+
     fn estimated_rows(&self) -> u64 {
         // Each file and directory has an entry and an inode. Contents and xattrs are not counted.
         self.view.totals().map_or(0, |totals| (totals.directories + totals.files) * 2)

@@ -9,6 +9,7 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::time::Duration;
 
 use futures::StreamExt;
 use futures::future::Either;
@@ -28,7 +29,7 @@ use crate::pack::BlobInfo;
 use crate::status::SYNCED_MS;
 use crate::store::{Expect, Key, Row};
 use crate::timeline::MAX_COMMITS_IN_FLIGHT;
-use crate::traits::ReplicaError;
+use crate::traits::{ReplicaError, Snapshot};
 
 use super::SessionEnd;
 use super::points::PointKind;
@@ -36,6 +37,9 @@ use super::session::{JournalEnd, Session, SessionStart};
 use super::snapshot_reader::{
     ChangeLogPosition, ChangedRows, ChangesEnd, ReplicaState, read_changes,
 };
+
+/// How often the journal looks whether an import has ended.
+const IMPORT_PAUSE: Duration = Duration::from_millis(200);
 
 /// A batch that is ready to be committed.
 struct BuiltBatch {
@@ -88,7 +92,7 @@ async fn build(
         unconfirmed: None,
     };
     if builder.totals.is_none() {
-        let state = session.source.snapshot(|snapshot| ReplicaState::of(snapshot)).await??;
+        let state = read_restorable(session, ReplicaState::of).await??;
         builder.record_format(session).await?;
         let built = builder.first_batch(session, state);
         sender.send(built).await.ok();
@@ -119,6 +123,22 @@ async fn build(
         sender.send(built).await.ok();
         let urgent = session.config.points.requested(true);
         tokio::time::timeout_at(started + session.config.batch_interval, urgent).await.ok();
+    }
+}
+
+/// Reads the next snapshot that is restorable, as a restore can end at any batch.
+async fn read_restorable<T: Send + 'static>(
+    session: &Session<'_>,
+    read: impl Fn(&dyn Snapshot) -> T + Copy + Send + 'static,
+) -> Result<T, ReplicaError> {
+    let attempt = move |snapshot: &dyn Snapshot| -> Result<Option<T>, ReplicaError> {
+        Ok(snapshot.is_restorable()?.then(|| read(snapshot)))
+    };
+    loop {
+        if let Some(result) = session.source.snapshot(attempt).await?? {
+            return Ok(result);
+        }
+        tokio::time::sleep(IMPORT_PAUSE).await;
     }
 }
 
@@ -203,7 +223,7 @@ impl BatchBuilder {
             let limit = session.config.blob_size;
             let request = session.config.points.request();
             let asked_ms = request.map_or(0, |_| session.source.clocks().cluster_ms);
-            let read = session.source.snapshot(move |snapshot| {
+            let read = read_restorable(session, move |snapshot| {
                 let counters = request.map_or(Ok(None), |(_, kind)| kind.read(snapshot));
                 (read_changes(snapshot, from, limit), counters)
             });

@@ -68,6 +68,8 @@ pub struct History {
     pub skew_ms: i64,
     pub uploads_blocks: bool,
     pub damage: Option<FoundDamage>,
+    /// The applied indices at which an import has not ended.
+    pub importing: Range<u64>,
 }
 
 impl History {
@@ -93,6 +95,7 @@ impl History {
             skew_ms: 0,
             uploads_blocks: false,
             damage: None,
+            importing: 0..0,
         }
     }
 
@@ -264,6 +267,10 @@ impl Snapshot for View {
     fn totals(&self) -> Result<Totals, ReplicaError> {
         let entry = self.entry();
         Ok(totals(&entry.state, entry.next_inode))
+    }
+
+    fn is_restorable(&self) -> Result<bool, ReplicaError> {
+        Ok(!self.history.lock().importing.contains(&self.applied))
     }
 
     fn estimated_rows(&self) -> u64 {

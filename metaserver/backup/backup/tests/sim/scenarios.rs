@@ -82,6 +82,43 @@ fn cluster(id: &str, rng: &SeededRng) -> SharedHistory {
     Arc::new(Mutex::new(history))
 }
 
+#[tokio::test(start_paused = true)]
+async fn no_state_from_the_time_of_an_import_is_backed_up() {
+    for starts_before in [true, false] {
+        let (rng, server) = (&SeededRng::new(1), Arc::new(Mutex::new(Server::default())));
+        let history = cluster("a", rng);
+        let write = || {
+            (0..9).for_each(|_| history.lock().write(rng));
+            history.lock().applied()
+        };
+        let restored = async || {
+            let rows = server.lock().rows.clone();
+            restore_rows(rows, rng).await.ok().map(|restored| restored.state)
+        };
+        let (mut before, first) = (None, history.lock().applied());
+        if starts_before {
+            let mut upload = start_upload(&history, &server, rng, false);
+            wait_until_synced(&mut upload, first).await;
+            before = restored().await;
+            upload.cancel.cancel();
+            upload.task.await.unwrap();
+        }
+        let next = history.lock().applied() + 1;
+        history.lock().importing = next..u64::MAX;
+        write();
+        let mut upload = start_upload(&history, &server, rng, false);
+        let behind = upload.status.wait_for(|status| status.lag_ms > 30_000);
+        timeout(Duration::from_secs(60), behind).await.unwrap().unwrap();
+        assert_eq!((before.is_some(), restored().await), (starts_before, before));
+
+        let last = write();
+        history.lock().importing.end = last;
+        (upload.apply_up_to)(last);
+        wait_until_synced(&mut upload, last).await;
+        assert_eq!(restored().await, Some((*history.lock().last().state).clone()));
+    }
+}
+
 /// A backup with a base backup, parts and batches, written in two epochs.
 async fn backup(rng: &SeededRng) -> (Rows, State) {
     let server = Arc::new(Mutex::new(Server::default()));

@@ -26,6 +26,7 @@ use crate::command::ImportChunk;
 use crate::error::{ErrorKind, FsError, RowsError};
 use crate::features::MOVE_IN;
 use crate::format_1::heads;
+use crate::inode::Dentry;
 use crate::keys::{self, row_hash, table};
 use crate::rows::Rows;
 use crate::settings::Settings;
@@ -80,6 +81,11 @@ pub enum ExportError {
     /// Contains the number of complete rows.
     #[error("the export is truncated after {0} rows")]
     Truncated(u64),
+    #[error(
+        "the export is incomplete: it was written during an import or a restore. Write another \
+         one, and import that into a new cluster"
+    )]
+    Incomplete,
 }
 
 impl From<ExportError> for FsError {
@@ -210,6 +216,8 @@ pub struct Importer {
     /// The part of `checksum` that the namespace's checksum does not cover.
     uncovered: u128,
     last_key: Bytes,
+    /// The highest inode that an entry names, until its row has come.
+    awaited_inode: Option<u64>,
     chunk: ImportChunk,
     chunk_bytes: usize,
     scratch: Vec<u8>,
@@ -229,6 +237,7 @@ impl Importer {
             checksum: 0,
             uncovered: 0,
             last_key: Bytes::new(),
+            awaited_inode: None,
             chunk: ImportChunk { sequence: 0, rows: Vec::new(), finish: None },
             chunk_bytes: 0,
             scratch: Vec::new(),
@@ -327,6 +336,9 @@ impl Importer {
                 if (trailer.rows, trailer.checksum) != (self.rows, self.checksum) {
                     return Err(self.damaged("the rows do not match the checksum"));
                 }
+                if self.awaited_inode.is_some() {
+                    return Err(ExportError::Incomplete);
+                }
                 self.trailer = Some(trailer);
                 Ok(())
             }
@@ -352,11 +364,26 @@ impl Importer {
         if !keys::is_covered(&key) {
             self.uncovered = self.uncovered.wrapping_add(hash);
         }
+        self.track_inodes(&key, &body);
         self.rows += 1;
         self.chunk_bytes += key.len() + body.len() + 16;
         self.last_key = key.clone();
         self.chunk.rows.push((key, body));
         Ok(())
+    }
+
+    /// Entries precede inodes, so the first rows of a namespace lack the inode of some entry.
+    /// Releases before 0.5.0 exported such rows during an import or a restore.
+    fn track_inodes(&mut self, key: &[u8], value: &[u8]) {
+        match key.first() {
+            Some(&table::DENTRY) => {
+                // The servers report a row that they cannot decode.
+                let child = keys::decode::<Dentry>(key, value).ok().map(|entry| entry.child);
+                self.awaited_inode = self.awaited_inode.max(child);
+            }
+            Some(&table::INODE) => _ = self.awaited_inode.take_if(|id| *key == *keys::inode(*id)),
+            _ => {}
+        }
     }
 
     fn damaged(&self, reason: &str) -> ExportError {

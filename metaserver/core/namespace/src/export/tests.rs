@@ -269,6 +269,20 @@ fn housekeeping_does_not_run_until_an_import_ends() {
 }
 
 #[test]
+fn an_export_that_lacks_the_inodes_of_its_entries_is_refused() {
+    let (mut half, mut refused) = (formed(), 0);
+    for chunk in chunks(&export(&filled(), 1000), 1000).unwrap() {
+        let last_table = chunk.rows.last().map(|(key, _)| key[0]);
+        apply(&mut half, Op::Import(chunk)).unwrap();
+        if last_table.is_some_and(|tag| tag == table::DENTRY || tag == table::INODE) {
+            assert_eq!(chunks(&export(&half, 1000), 1000), Err(ExportError::Incomplete));
+            refused += 1;
+        }
+    }
+    assert!(refused > 10, "{refused}");
+}
+
+#[test]
 fn imports_need_an_unused_namespace() {
     let mut used = filled();
     let before = used.clone();
