@@ -12,6 +12,7 @@ use metafs_e2e::cluster::{
 use metafs_e2e::server::{Timings, ports};
 use metafs_e2e::wait::eventually;
 use metafs_e2e::webhdfs::Client;
+use metafs_namespace::settings::{BackupMode, BackupSettings, DirectoryLocation, Location};
 use serde_json::Value;
 
 const TEST_TIMEOUT: Duration = Duration::from_secs(120);
@@ -190,12 +191,21 @@ async fn an_interrupted_import_continues_only_with_its_own_export() {
         std::fs::write(&cut, &std::fs::read(&whole)?[..3_000_000])?;
 
         let other = Cluster::formed(one_server()).await?;
+        let store = Location::Directory(DirectoryLocation { path: dir.display().to_string() });
+        let backup = BackupSettings::new(BackupMode::AsyncUpload, store, "other".into());
+        other.put_backup(2, backup).await?;
+        other.wait_for_backup(TIMEOUT).await?;
         for (file, cause) in [(&cut, "truncated"), (&empty, "another export")] {
             let result = other.metactl_ok(["import", file]).await;
             ensure!(format!("{result:?}").contains(cause), "{result:?}");
         }
         other.metactl_fails(["export", "-"], "the namespace is incomplete").await?;
+        eventually("the backup to wait for the import", TIMEOUT, async || {
+            Ok(other.backup_status().await?.upload.filter(|upload| upload.lag_ms > 3000))
+        })
+        .await?;
         other.metactl_ok(["import", &whole]).await?;
+        other.wait_for_backup(TIMEOUT).await?;
         let (before, after) = (cluster.server(0).status().await?, other.server(0).status().await?);
         ensure!(after.namespace.checksum == before.namespace.checksum);
         Ok(())
