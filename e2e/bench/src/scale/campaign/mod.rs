@@ -31,7 +31,7 @@ pub struct Args {
     #[command(flatten)]
     topology: Topology,
     /// The memory of each server, from which it sizes its caches.
-    #[arg(long, default_value = "1Gi", value_parser = metafs_config::parse_memory)]
+    #[arg(long, default_value = "1536Mi", value_parser = metafs_config::parse_memory)]
     memory: u64,
     /// Microseconds by which each read of a table file is delayed.
     #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
