@@ -605,7 +605,7 @@ campaigns:
     short:
       - --files 200000 --datanodes 100 --racks 10 --memory 32Mi --heartbeat-seconds 2 --seconds 8
       - --files 4000000 --datanodes 1000 --racks 500 --heartbeat-seconds 4 --seconds 8 --slow-seconds 10
-    release: ['', --files 4000000 --datanodes 1000 --racks 500]
+    release: ['', --files 4000000 --datanodes 1000 --racks 500 --memory 1Gi]
     run: soak_bench soak "$@"
   - name: timeouts
     options: '[flood | disk | leases | du]...'
@@ -615,10 +615,14 @@ campaigns:
       packages_java; apt_install krb5-kdc krb5-admin-server krb5-user openssl;
       soak_bench timeouts "$@"
   - name: upgrade
-    options: '[--minutes N] [--seed S] [--flood CONNECTIONS]'
+    options: '[--minutes N] [--seed S] [--flood CONNECTIONS] [--from COMMIT]'
     short: [--minutes 1]
-    release: [--minutes 5]
-    run: use_last_release; soak_servers upgrade "$@"
+    release:
+      - --minutes 5
+      - --minutes 2 --from a6277c3
+      - --minutes 2 --from b9a23ce
+      - --minutes 2 --from 0f0d5cd
+    run: soak_upgrade "$@"
   - name: blocks
     options: '[--minutes N] [--seed S] [--backup 0] [--interval SECONDS] [--striped 1]'
     short: [--minutes 1, --minutes 1 --striped 1]
@@ -739,6 +743,16 @@ campaigns:
     short: ['']
     release: ['']
     run: e2e/clients/hdfs-suite/run "$@"
+  - name: fuzz
+    options: '[--minutes N] [TARGET...]'
+    short: [--minutes 2]
+    release: [--minutes 60]
+    run: e2e/fuzz/run "$@"
+  - name: newcomer
+    options: 'archive | cargo-install'
+    short: [archive]
+    release: [archive, cargo-install]
+    run: e2e/newcomer "$@"
   - name: block-rules
     options: '[RULE...]'
     short: ['']
@@ -782,6 +796,7 @@ campaigns:
     short: []
     release: ['']
     kubernetes: true
+    before: e2e/test --keep 10-install
     run: e2e/from-dockerfile "$@"
   - name: operations
     options: '[--minutes N] [--seed S] [--backup 0] [--acts A,...] [--manifests A,...] [--loss-every N]'

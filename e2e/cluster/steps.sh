@@ -110,6 +110,23 @@ soak_servers() {
   HADOOP_SCRIPT=$E2E/clients/hadoop exec "$METAFS_BIN_DIR/metafs-soak" "$@"
 }
 
+# soak_upgrade [--from COMMIT] OPTION...
+soak_upgrade() {
+  local options=()
+  while (($# > 0)); do
+    case $1 in
+      --from)
+        METAFS_OLD_BIN_DIR=$("$E2E/release" "${2:?--from needs a commit}")
+        shift
+        ;;
+      *) options+=("$1") ;;
+    esac
+    shift
+  done
+  use_last_release
+  soak_servers upgrade "${options[@]}"
+}
+
 # soak_bench COMMAND OPTION...: a campaign that needs the benchmarks.
 soak_bench() {
   if [[ -z ${METAFS_BIN_DIR:-} ]]; then
