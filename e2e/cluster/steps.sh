@@ -98,6 +98,7 @@ use_programs() {
 }
 
 # use_last_release [TARGET...]: the same for METAFS_OLD_BIN_DIR too.
+# shellcheck disable=SC2120
 use_last_release() {
   use_programs "$@"
   METAFS_OLD_BIN_DIR=${METAFS_OLD_BIN_DIR:-$("$E2E/release")}

@@ -10,7 +10,7 @@ install_packaged_chart() {
   local work
   work=$(mktemp -d)
   helm package --destination "$work" "$REPO/charts/metafs-operator"
-  CHART=$(echo "$work"/*.tgz) install_operator
+  CHART=$(echo "$work"/*.tgz) install_operator --reset-values
   rm -r "$work"
 }
 
