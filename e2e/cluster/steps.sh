@@ -120,6 +120,7 @@ soak_upgrade() {
         METAFS_OLD_BIN_DIR=$("$E2E/release" "${2:?--from needs a commit}")
         shift
         ;;
+      --from=*) METAFS_OLD_BIN_DIR=$("$E2E/release" "${1#*=}") ;;
       *) options+=("$1") ;;
     esac
     shift
