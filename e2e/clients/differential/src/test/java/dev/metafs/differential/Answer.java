@@ -50,6 +50,10 @@ final class Answer {
     this.calls = calls;
   }
 
+  boolean has(String field) {
+    return fields.containsKey(field);
+  }
+
   boolean hasFailed() {
     return fields.containsKey("outcome");
   }

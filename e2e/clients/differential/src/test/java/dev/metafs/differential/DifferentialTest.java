@@ -107,6 +107,14 @@ class DifferentialTest {
         });
   }
 
+  private boolean compareTreesOverQuota(Call call) throws Exception {
+    Answer expected = hdfs.tree(false);
+    Answer actual = metafs.tree(false);
+    String field = call.arguments().get(0) + ".access_time";
+    String kept = actual.has(field) && !expected.has(field) ? " (only metafs has the file)" : "";
+    return compare(call.line() + kept + " (over quota)", expected, actual);
+  }
+
   private void run(List<Call> setup, List<Call> calls) throws Exception {
     String treeNote = "";
     begin(setup);
@@ -129,7 +137,7 @@ class DifferentialTest {
       } else if (expected.hasFailed() != actual.hasFailed() && !setup.isEmpty()) {
         equal = false;
       } else if (expected.hasExceededQuota()) {
-        equal = compare(call.line() + " (over quota)", hdfs.tree(false), metafs.tree(false));
+        equal = compareTreesOverQuota(call);
       } else {
         boolean harmless = expected.hasFailed() && actual.hasFailed();
         equal = harmless || compareTrees(call.line() + treeNote, false);
