@@ -67,6 +67,8 @@ impl Client {
         // Members are reached directly, even if the environment sets a proxy.
         let http = builder
             .connect_timeout(timeout)
+            // A server closes an idle connection after 20 s. A request at that moment would fail.
+            .pool_idle_timeout(Duration::from_secs(10))
             .redirect(redirect::Policy::none())
             .no_proxy()
             .build()
