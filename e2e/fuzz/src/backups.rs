@@ -26,7 +26,8 @@ struct Bucket(BTreeMap<String, Bytes>);
 
 impl Bucket {
     fn unpack(archive: &str, top: &str) -> anyhow::Result<Self> {
-        let (copy, mut bucket) = (tempfile::tempdir()?, Self::default());
+        let copy = tempfile::tempdir()?;
+        let mut bucket = Self::default();
         let archive = samples().join(format!("format-{}", Format::NEWEST)).join(archive);
         let status = Command::new("tar").arg("-xzf").arg(archive).current_dir(copy.path()).status();
         ensure!(status?.success(), "cannot unpack the sample");
@@ -91,8 +92,8 @@ impl Backups {
 async fn read_all(bucket: Bucket) -> anyhow::Result<()> {
     let random = Random::new(|| 1);
     let store = ObjectBackup::new(Arc::new(bucket), PREFIX, random.clone());
-    let (retrier, reading) =
-        (Retrier::new(random, drop), Reading::new(std::env::temp_dir(), &drop));
+    let retrier = Retrier::new(random, drop);
+    let reading = Reading::new(std::env::temp_dir(), &drop);
     let inspected = inspect(&store, &retrier).await;
     let exported =
         verify::export(&store, &retrier, &reading, None, Box::new(std::io::sink())).await;

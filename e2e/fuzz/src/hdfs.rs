@@ -28,7 +28,8 @@ fn copy_of_samples() -> anyhow::Result<TempDir> {
 }
 
 fn export(directory: &NameDirectory, image: &ImageFile) -> anyhow::Result<Vec<u8>> {
-    let (mut out, scratch) = (Vec::new(), std::env::temp_dir());
+    let mut out = Vec::new();
+    let scratch = std::env::temp_dir();
     convert::export(directory, image, Format::NEWEST, &scratch, &mut drop, &mut out)?;
     Ok(out)
 }
@@ -42,7 +43,9 @@ pub struct Images {
 
 impl Images {
     pub fn new() -> anyhow::Result<Self> {
-        let (copy, mut images, mut seeds) = (copy_of_samples()?, Vec::new(), Vec::new());
+        let copy = copy_of_samples()?;
+        let mut images = Vec::new();
+        let mut seeds = Vec::new();
         for name in [PLAIN, "whole", "striped", "obstacles", "2.7.7", "2.10.2", "3.1.4"] {
             let directory = NameDirectory::open(&copy.path().join(name))?;
             for image in directory.images()? {
@@ -78,7 +81,8 @@ pub struct Segments {
 
 impl Segments {
     pub fn new() -> anyhow::Result<Self> {
-        let (directory, mut seeds) = (tempfile::tempdir()?, Vec::new());
+        let directory = tempfile::tempdir()?;
+        let mut seeds = Vec::new();
         // Older layouts have no lengths before their records.
         for name in ["2.7.7", "obstacles", "striped"] {
             let sample = NameDirectory::open(&samples().join("hdfs").join(name))?;
@@ -117,7 +121,8 @@ impl ChangedEdits {
         let directory = NameDirectory::open(&samples().join("hdfs").join(PLAIN))?;
         let first = directory.images()?.into_iter().next().context("no image")?;
         let mut rows = imported(&export(&directory, &first)?)?;
-        let (mut tail, mut records) = (Tail::open(directory.root())?, Vec::new());
+        let mut tail = Tail::open(directory.root())?;
+        let mut records = Vec::new();
         while let Next::Record(record) = tail.read()? {
             records.push((record.clone(), rows.clone()));
             follow(&mut rows, &record)?;
@@ -135,7 +140,8 @@ impl ChangedEdits {
 
 fn follow(rows: &mut MemoryRows, record: &Record) -> anyhow::Result<()> {
     let namespace_id = View::new(&*rows)?.block_pool()?.context("no block pool")?.namespace_id;
-    let (first_txid, edits) = (record.txid, vec![decode(record)]);
+    let first_txid = record.txid;
+    let edits = vec![decode(record)];
     // A server stops at an error of its rows, so an edit may only stop the following.
     apply(rows, Op::Follow(Edits { namespace_id, first_txid, edits, ..Edits::default() }))
         .expect("an edit is applied, or recorded as the cause of a stop");

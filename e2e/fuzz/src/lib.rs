@@ -46,7 +46,8 @@ pub const TARGETS: [(&str, Constructor); 10] = [
 pub fn prepare(name: &str, corpus: &Path) -> anyhow::Result<Box<dyn Target>> {
     let known = TARGETS.iter().find(|(own, _)| *own == name);
     let target = known.with_context(|| format!("there is no target {name}"))?.1()?;
-    let (seeds, mut errors) = (target.seeds(), Vec::new());
+    let seeds = target.seeds();
+    let mut errors = Vec::new();
     for (number, seed) in seeds.iter().enumerate() {
         std::fs::write(corpus.join(format!("seed-{number}")), seed)?;
         errors.extend(target.read(seed).err());

@@ -22,7 +22,8 @@ pub fn empty() -> anyhow::Result<MemoryRows> {
 }
 
 pub fn imported(export: &[u8]) -> anyhow::Result<MemoryRows> {
-    let (mut rows, mut importer) = (empty()?, Importer::new(Format::NEWEST, 4096));
+    let mut rows = empty()?;
+    let mut importer = Importer::new(Format::NEWEST, 4096);
     let mut chunks = importer.push(export)?;
     chunks.push(importer.finish()?);
     for chunk in chunks {

@@ -45,8 +45,10 @@ impl Server {
         backend.set_rows(rows);
         let server = RpcServer::new(Arc::new(backend), Limits::default(), RpcMetrics::default());
         let listen = || runtime.block_on(TcpListener::bind("127.0.0.1:0"));
-        let (clients, datanodes) = (listen()?, listen()?);
-        let (for_clients, for_datanodes) = (clients.local_addr()?, datanodes.local_addr()?);
+        let clients = listen()?;
+        let datanodes = listen()?;
+        let for_clients = clients.local_addr()?;
+        let for_datanodes = datanodes.local_addr()?;
         let room = || Connections::new(Capacity { connections: 100, memory: 256 << 20 });
         runtime.spawn(serve(clients, room(), server.clone(), Box::pin(pending())));
         runtime.spawn(serve_datanodes(datanodes, room(), server, Box::pin(pending())));
@@ -96,10 +98,13 @@ impl Target for Frames {
     fn seeds(&self) -> Vec<Vec<u8>> {
         let mut sasl = BytesMut::from(&wire::MAGIC[..]);
         sasl.extend([wire::VERSION, 0, wire::AUTH_SASL]);
-        let (method, mechanism) = ("TOKEN".into(), "DIGEST-MD5".into());
+        let method = "TOKEN".into();
+        let mechanism = "DIGEST-MD5".into();
         let auths = vec![SaslAuth { method, mechanism, ..SaslAuth::default() }];
         for state in [SaslState::Negotiate, SaslState::Initiate] {
-            let (state, auths, token) = (state.into(), auths.clone(), Some(b"a=b".into()));
+            let state = state.into();
+            let auths = auths.clone();
+            let token = Some(b"a=b".into());
             let message = RpcSaslProto { state, auths, token, ..RpcSaslProto::default() };
             let header = wire::call_header(&CLIENT_ID, wire::SASL_CALL, -1);
             wire::put_request(&mut sasl, &header, &[&message.encode_to_vec()]);
@@ -129,8 +134,11 @@ impl Calls {
     const SEPARATOR: u8 = 0xfd;
 
     pub fn new() -> anyhow::Result<Self> {
-        let (rows, caller) = (sample()?, Settings::default().caller("hdfs"));
-        let (view, mut paths, mut next) = (View::new(&rows)?, vec!["/".to_owned()], 0);
+        let rows = sample()?;
+        let caller = Settings::default().caller("hdfs");
+        let view = View::new(&rows)?;
+        let mut paths = vec!["/".to_owned()];
+        let mut next = 0;
         while let Some(top) = paths.get(next).cloned() {
             if view.find(&caller, &top)?.is_some_and(|inode| inode.is_directory()) {
                 let entries =
@@ -146,7 +154,8 @@ impl Calls {
 
 impl Target for Calls {
     fn seeds(&self) -> Vec<Vec<u8>> {
-        let (mut paths, mut seeds) = (self.paths.iter().cycle(), Vec::new());
+        let mut paths = self.paths.iter().cycle();
+        let mut seeds = Vec::new();
         for method in 0..self.methods.len() {
             for count in [0, 1, 1, 1, 2] {
                 seeds.push(choice(method, &texts(&Vec::from_iter(paths.by_ref().take(count)))));
