@@ -43,7 +43,7 @@ public final class Kms {
     ClassLoader usual = Thread.currentThread().getContextClassLoader();
     Thread.currentThread().setContextClassLoader(loader());
     try {
-      server = start();
+      server = start(directory);
     } finally {
       Thread.currentThread().setContextClassLoader(usual);
     }
@@ -51,10 +51,12 @@ public final class Kms {
     running = this;
   }
 
-  private static Object start() throws ReflectiveOperationException {
+  private static Object start(Path directory) throws ReflectiveOperationException {
     Object conf = invokeStaticMethod(loader.loadClass(PACKAGE + "KMSConfiguration"), "getKMSConf");
     invokeMethod(conf, "set", "hadoop.kms.http.host", "localhost");
     invokeMethod(conf, "set", "hadoop.kms.http.port", "0");
+    // Jetty unpacks the KMS there, and empties it. The default is the same for all JVMs.
+    invokeMethod(conf, "set", "hadoop.http.temp.dir", directory.resolve("jetty").toString());
     var constructor = loader.loadClass(PACKAGE + "KMSWebServer")
         .getDeclaredConstructor(conf.getClass(), conf.getClass());
     constructor.setAccessible(true);
