@@ -8,6 +8,7 @@ use metafs_admin_api::{
 };
 use metafs_namespace::settings::{DatanodeSettings, HostSettings, Service};
 use metafs_types::human;
+use metafs_types::missing_reports::is_alive;
 
 use crate::output::Output;
 use crate::render::table;
@@ -158,13 +159,23 @@ async fn orphans(leader: &Client, delete: bool, output: Output) -> anyhow::Resul
         .show(&orphans, format!("{listed}\nThese are {} of {count} orphaned blocks.\n", rows.len()))
 }
 
+fn liveness(datanode: &DatanodeStatus) -> &'static str {
+    if is_alive(datanode) {
+        "live"
+    } else if datanode.live {
+        "stale"
+    } else {
+        "dead"
+    }
+}
+
 fn datanode_table(datanodes: &[DatanodeStatus]) -> String {
     let row = |datanode: &DatanodeStatus| {
         vec![
             datanode.host_name.escape_default().to_string(),
             datanode.address.clone(),
             datanode.rack.clone(),
-            if datanode.live { "live" } else { "dead" }.to_owned(),
+            liveness(datanode).to_owned(),
             format!("{:?}", datanode.admin_state),
             datanode.replicas.to_string(),
             human::size(datanode.used_bytes),
@@ -234,7 +245,20 @@ fn list(status: &DatanodesStatus) -> String {
 
 #[cfg(test)]
 mod tests {
+    use metafs_types::missing_reports::STALE_MS;
+
     use super::*;
+
+    #[test]
+    fn a_silent_datanode_is_listed_as_stale_until_it_is_dead() {
+        for (live, last_contact_ms, expected) in
+            [(true, STALE_MS - 1, " live "), (true, STALE_MS, " stale "), (false, 0, " dead ")]
+        {
+            let datanode = DatanodeStatus { live, last_contact_ms, ..Default::default() };
+            let listed = datanode_table(&[datanode]);
+            assert!(listed.contains(expected), "{listed}");
+        }
+    }
 
     #[test]
     fn unknown_hosts_get_a_warning_and_default_entries_disappear() {
