@@ -115,6 +115,8 @@ async fn advance(
     term: u64,
     manager: &mut Option<Manager>,
 ) -> Result<bool, RowsError> {
+    // First, because the step's report claims to cover all changes up to this time.
+    let now = Instant::now();
     let facts = server.backups().facts(node);
     let changes = node.take_block_changes();
     update_registry(server, node)?;
@@ -125,11 +127,11 @@ async fn advance(
         return Ok(false);
     }
     let mut running =
-        running.unwrap_or_else(|| Manager::new(server.datanodes().clone(), term, Instant::now()));
+        running.unwrap_or_else(|| Manager::new(server.datanodes().clone(), term, now));
     running.set_backup_facts(facts);
     let stepping = run_blocking({
         let (server, node) = (server.clone(), node.clone());
-        move || (step(&server, &node, &mut running, changes), running)
+        move || (step(&server, &node, &mut running, changes, now), running)
     });
     let Some((outcome, running)) = stepping.await else { return Ok(false) };
     let Some(Outcome { proposals, has_more }) = outcome? else { return Ok(false) };
@@ -163,6 +165,7 @@ fn step(
     node: &Replica,
     manager: &mut Manager,
     changes: BlockChanges,
+    now: Instant,
 ) -> Result<Option<Outcome>, RowsError> {
     node.with_snapshot(|rows| {
         let view = View::new(rows)?;
@@ -172,7 +175,7 @@ fn step(
         let uploaded = server.backups().uploaded_index();
         let backed_up = (view.tablestore_mode()? != TablestoreMode::Disabled).then_some(uploaded);
         let progress = Progress { applied: rows.applied(), backed_up };
-        let outcome = manager.step(&view, changes, progress, Instant::now())?;
+        let outcome = manager.step(&view, changes, progress, now)?;
         node.read_blocks_ahead(&outcome.proposals);
         Ok(Some(outcome))
     })

@@ -6,7 +6,7 @@ use metafs_namespace::command::BlockOp;
 use metafs_namespace::settings::DatanodeSettings;
 
 use super::marks::with_block;
-use super::{blocks, status, wipe};
+use super::{blocks, enable, status, wipe};
 use crate::cluster::{Cluster, DEAD_AFTER};
 use crate::restores::restore;
 
@@ -66,6 +66,28 @@ fn a_lost_append_is_cut_to_its_stored_bytes_only_when_its_datanode_is_dead() {
     store.run(&mut cluster, 70);
     let plan = loss(&cluster, id, false).unwrap().plan();
     assert_eq!(Vec::from_iter(plan.iter().map(|own| (own.kept, own.cuts))), [(100, true)]);
+}
+
+/// `recovery cut-lost` lists the losses as soon as the report says that all blocks are checked.
+#[test]
+fn after_the_opening_of_a_restore_no_finished_check_lacks_a_lost_file() {
+    let (mut cluster, mut store, id) = with_block();
+    let rows = cluster.rows.clone();
+    store.objects.clear();
+    wipe(&mut cluster);
+    restore(&mut cluster, &rows);
+    store.run(&mut cluster, 30);
+    enable(&mut cluster);
+    let mut checks = 0;
+    for _ in 0..30 {
+        store.run(&mut cluster, 1);
+        let known = cluster.known();
+        if known.backup_report().unwrap().checked.is_some() && !known.is_checking(cluster.now) {
+            assert!(loss(&cluster, id, false).is_some());
+            checks += 1;
+        }
+    }
+    assert!(checks > 0);
 }
 
 #[test]
