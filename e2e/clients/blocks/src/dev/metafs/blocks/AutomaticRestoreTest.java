@@ -42,11 +42,14 @@ public class AutomaticRestoreTest extends ClusterTest {
   }
 
   @Test
-  public void theStepThatAStallNamesIsEnough() throws Exception {
+  public void theStepThatAStallNamesIsEnoughEvenAfterAWrongTime() throws Exception {
     loseServers();
     awaitStall(1);
     Matcher step = FIRST_STEP.matcher(servers.metactl("recovery"));
     assertTrue(step.find());
+    String refusal = servers.metactlOutput("restore --at 2001-01-01T00:00:00Z");
+    assertTrue(refusal, refusal.contains("outside the window"));
+    assertTrue(isReadOnly());
     servers.metactl(step.group(1));
     awaitOpen(stored);
   }
