@@ -37,7 +37,7 @@ has_shown() {
 
 lose_all_disks() {
   delete_cluster
-  delete_server_volumes
+  in_namespace delete pvc -l "metafs.dev/cluster=$NAME" --timeout=120s
 }
 
 must "a Kubernetes namespace is created" kubectl create namespace "$NAMESPACE"
