@@ -158,3 +158,9 @@ is_new_member() {
 in_operators() { kubectl -n "$OPERATOR_NAMESPACE" "$@"; }
 # lease_holder: prints the pod of the operator that works.
 lease_holder() { in_operators get lease "$OPERATOR" -o 'jsonpath={.spec.holderIdentity}'; }
+# lease_holder_is_not POD: another operator works.
+lease_holder_is_not() {
+  local holder
+  holder=$(lease_holder)
+  [[ -n $holder && $holder != "$1" ]]
+}

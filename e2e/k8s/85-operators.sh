@@ -9,11 +9,6 @@ cleanup() {
   hand_over "$OPERATOR"
   remove_second_operator
 }
-lease_holder_is_not() {
-  local holder
-  holder=$(lease_holder)
-  [[ -n $holder && $holder != "$1" ]]
-}
 kill_operator() {
   in_operators delete pod -l "app.kubernetes.io/name=$OPERATOR" \
     --field-selector "metadata.name=$1" --force --grace-period=0
