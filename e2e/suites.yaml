@@ -444,12 +444,6 @@ suites:
     lane: life
     needs: [10-install]
     run: e2e/k8s/65-healing.sh
-  - name: 80-life
-    about: deletion, kept volumes, a paused operator, and a stop
-    tier: full
-    lane: life
-    needs: [10-install]
-    run: e2e/k8s/80-life.sh
 
   - name: 54-large-file
     about: the loss of all disks, with Tablestore and a bucket
@@ -469,6 +463,12 @@ suites:
     lane: data
     needs: [10-install]
     run: e2e/k8s/56-pools.sh
+  - name: 80-life
+    about: deletion, kept volumes, a paused operator, and a stop
+    tier: full
+    lane: data
+    needs: [10-install]
+    run: e2e/k8s/80-life.sh
   - name: 87-tablestore
     about: a restore from Tablestore
     tier: full

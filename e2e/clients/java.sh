@@ -7,6 +7,7 @@ JAVA_OPTIONS=(-Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.net.preferI
   -XX:+UseTransparentHugePages)
 # Timeout of all test classes together, in seconds.
 JUNIT_LIMIT=1200
+if [[ -n ${METAFS_FULL:-} ]]; then JUNIT_LIMIT=3600; fi
 
 # use_jars PROFILE...: sets CLASSPATH to the suite's classes, and the jars of profiles of pom.xml.
 use_jars() {

@@ -102,8 +102,12 @@ impl Table {
     /// Adds a suite for each form of a campaign that a release must pass.
     pub fn add_release_campaigns(&mut self) {
         for campaign in &self.campaigns {
-            let suite = |row| Row { tier: Some(Tier::Release), ..row };
-            self.suites.extend(campaign.release.iter().map(|it| suite(campaign.row("long", it))));
+            for options in &campaign.release {
+                let mut row = Row { tier: Some(Tier::Release), ..campaign.row("long", options) };
+                // A run may begin at this row, on a machine that lacks them.
+                row.needs.extend(["packages", "java"].map(String::from));
+                self.suites.push(row);
+            }
         }
     }
 }
