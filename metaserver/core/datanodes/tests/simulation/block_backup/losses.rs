@@ -70,10 +70,11 @@ fn a_lost_append_is_cut_to_its_stored_bytes_only_when_its_datanode_is_dead() {
 
 /// `recovery cut-lost` lists the losses as soon as the report says that all blocks are checked.
 #[test]
-fn after_the_opening_of_a_restore_no_finished_check_lacks_a_lost_file() {
+fn after_the_opening_of_a_restore_no_finished_check_lacks_a_lost_append() {
     let (mut cluster, mut store, id) = with_block();
+    cluster.append(id, false);
+    cluster.run(2);
     let rows = cluster.rows.clone();
-    store.objects.clear();
     wipe(&mut cluster);
     restore(&mut cluster, &rows);
     store.run(&mut cluster, 30);
@@ -82,8 +83,10 @@ fn after_the_opening_of_a_restore_no_finished_check_lacks_a_lost_file() {
     for _ in 0..30 {
         store.run(&mut cluster, 1);
         let known = cluster.known();
-        if known.backup_report().unwrap().checked.is_some() && !known.is_checking(cluster.now) {
-            assert!(loss(&cluster, id, false).is_some());
+        let report = known.backup_report().unwrap();
+        if report.checked.is_some() && !report.is_probing && !known.is_checking(cluster.now) {
+            assert_eq!(known.lost_blocks(0, 2), [id]);
+            assert_eq!(loss(&cluster, id, false).unwrap().cut_to(), Some(100));
             checks += 1;
         }
     }
