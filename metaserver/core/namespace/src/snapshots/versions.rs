@@ -60,8 +60,8 @@ impl<R: Rows + ?Sized> Version<'_, R> {
         let (mut names, mut passed) = (Vec::new(), BTreeSet::new());
         while id != top {
             // Renames make trees of any depth, but inodes that it lacks may form a circle.
-            let inode =
-                self.inode(id)?.filter(|_| names.len() < MAX_PATH_DEPTH || passed.insert(id));
+            let inode = self.stored_inode(id)?;
+            let inode = inode.filter(|_| names.len() < MAX_PATH_DEPTH || passed.insert(id));
             let Some(inode) = inode else { return Ok(None) };
             let entry = self.dentry(inode.parent, inode.name.as_bytes())?;
             if entry.is_none_or(|entry| entry.child != id) {
@@ -92,10 +92,22 @@ impl<R: Rows + ?Sized> Version<'_, R> {
         Ok(content.value())
     }
 
-    /// Turns a stored inode into what clients see in a snapshot, where every file is closed.
-    fn show(&self, snapshot: SnapshotRef, mut inode: Inode) -> Result<Inode, RowsError> {
+    /// Reads an inode that the version may lack, to find out where it is.
+    ///
+    /// [`Rows::inode`] may read the blocks of a file, which only a version with that file has.
+    pub fn stored_inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
+        let row = keys::inode(id);
+        let Some(saved) = self.saved(&row)? else { return self.rows.inode(id) };
+        let inode = saved.value.map(|value| keys::decode(&row, &value)).transpose()?;
+        inode.map(|inode| with_large_acl(self, inode).map(Arc::new)).transpose()
+    }
+
+    /// Turns a stored inode into what clients see. In a snapshot, every file is closed.
+    pub fn show(&self, stored: Arc<Inode>) -> Result<Arc<Inode>, RowsError> {
+        let Some(snapshot) = self.snapshot else { return Ok(stored) };
+        let mut inode = Arc::unwrap_or_clone(stored);
         (inode.snapshots, inode.reserved) = (SnapshotFields::shown_in(snapshot), 0);
-        let Some(file) = inode.file() else { return Ok(inode) };
+        let Some(file) = inode.file() else { return Ok(Arc::new(inode)) };
         let (mut length, count) = (file.length, inode.block_count());
         if file.lease.as_ref().is_some_and(|open| &*open.holder == RECOVERY_HOLDER) {
             // During a truncation, the file counts more bytes than its blocks have.
@@ -105,7 +117,7 @@ impl<R: Rows + ?Sized> Version<'_, R> {
         }
         inode.file_mut()?.lease = None;
         inode.set_blocks(if length == 0 { 0 } else { count }, length)?;
-        Ok(inode)
+        Ok(Arc::new(inode))
     }
 
     /// Reads up to `limit` entries of a directory in a snapshot, after the name `after`.
@@ -216,16 +228,10 @@ impl<R: Rows + ?Sized> Rows for Version<'_, R> {
     }
 
     fn inode(&self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-        let Some(snapshot) = self.snapshot else { return self.rows.inode(id) };
-        let row = keys::inode(id);
-        let stored = match self.saved(&row)? {
-            None => self.rows.inode(id)?.map(Arc::unwrap_or_clone),
-            Some(saved) => {
-                let inode = saved.value.map(|value| keys::decode(&row, &value)).transpose()?;
-                inode.map(|inode| with_large_acl(self, inode)).transpose()?
-            }
-        };
-        stored.map(|inode| self.show(snapshot, inode).map(Arc::new)).transpose()
+        if self.snapshot.is_none() {
+            return self.rows.inode(id);
+        }
+        self.stored_inode(id)?.map(|stored| self.show(stored)).transpose()
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {

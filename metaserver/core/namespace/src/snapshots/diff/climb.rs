@@ -8,6 +8,7 @@ use crate::error::{ErrorKind, Failure, FsError};
 use crate::inode::Inode;
 use crate::path;
 use crate::rows::Rows;
+use crate::snapshots::versions::Version;
 
 /// Limits the time and the memory of a step for one inode. Only renames make so deep a tree.
 pub(super) const MAX_DEPTH: usize = 16 * path::MAX_PATH_DEPTH;
@@ -57,9 +58,14 @@ impl Climbs {
     }
 
     /// Continues the pending climb. Fails if it arrives at `top`, which has so many `directories`.
-    pub fn advance(&mut self, rows: &impl Rows, top: u64, directories: u64) -> Result<(), Failure> {
+    pub fn advance(
+        &mut self,
+        rows: &Version<'_, impl Rows + ?Sized>,
+        top: u64,
+        directories: u64,
+    ) -> Result<(), Failure> {
         let Some(mut climb) = self.pending.take() else { return Ok(()) };
-        let (mut next, mut levels) = (rows.inode(climb.reached)?, 0);
+        let (mut next, mut levels) = (rows.stored_inode(climb.reached)?, 0);
         while let Some(inode) = next {
             if inode.id == top {
                 return Err(too_deep(climb.start));
@@ -79,7 +85,7 @@ impl Climbs {
                 break;
             }
             // Rows of inodes that the version lacks may form a cycle, in which sizes cannot grow.
-            next = rows.inode(inode.parent)?.filter(|parent| size(parent) > size(&inode));
+            next = rows.stored_inode(inode.parent)?.filter(|parent| size(parent) > size(&inode));
         }
         // This leaves room for all climbs that one row needs.
         if self.outside.len() > 8 * MAX_MARKS {

@@ -52,7 +52,7 @@ pub(super) struct Side<'a, R: ?Sized> {
     real_path: String,
     /// The inodes that were looked for, with their places if they are in the tree.
     places: HashMap<u64, Option<Place>>,
-    /// The inode that was looked for last.
+    /// The inode that was looked for last, as it is stored.
     last: Option<Arc<Inode>>,
     /// See [`READ_BYTES`].
     pub work: usize,
@@ -129,7 +129,7 @@ impl<'a, R: Rows + ?Sized> Side<'a, R> {
     }
 
     fn read(&mut self, id: u64) -> Result<Option<Arc<Inode>>, RowsError> {
-        let inode = self.rows.inode(id)?;
+        let inode = self.rows.stored_inode(id)?;
         self.work += READ_BYTES + inode.as_ref().map_or(0, |inode| inode.size() / 4);
         Ok(inode)
     }
@@ -186,7 +186,8 @@ impl<'a, R: Rows + ?Sized> Side<'a, R> {
         if self.last.as_ref().is_none_or(|last| last.id != id) {
             self.last = self.read(id)?;
         }
-        self.last.clone().ok_or_else(|| keys::corrupt(&keys::inode(id), "missing".into()))
+        let missing = || keys::corrupt(&keys::inode(id), "missing".into());
+        self.rows.show(self.last.clone().ok_or_else(missing)?)
     }
 
     /// `None` for the top.

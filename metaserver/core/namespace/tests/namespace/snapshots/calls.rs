@@ -469,3 +469,19 @@ fn a_copy_is_not_given_up_while_the_store_has_its_source() {
     let error = fs.apply(Op::Blocks(BlockOp::GiveUp(copy.block))).unwrap_err();
     assert!(error.message.contains("which the store has"), "{error}");
 }
+
+/// The snapshot `away` has a version of the file's inode, but none of its block.
+#[test]
+fn a_diff_passes_a_file_that_was_outside_the_root_during_its_truncation() {
+    let mut fs = with_root_at(Format::NEWEST);
+    write(&mut fs, "/r/f", 100);
+    fs.must(create_snapshot("/r", "before"));
+    fs.must(Mutation::Truncate { path: "/r/f".into(), length: 50 });
+    fs.must(rename("/r/f", "/f", RenameMode::NoReplace));
+    fs.must(create_snapshot("/r", "away"));
+    fs.must(rename("/f", "/r/f", RenameMode::NoReplace));
+    fs.must(delete("/r/f", false));
+    fs.apply(Op::Reap { max_inodes: 10 }).unwrap();
+    assert_eq!(diff_in_pages(&fs, "/r", "away", "", 100), Vec::<String>::new());
+    assert_eq!(diff_in_pages(&fs, "/r", "before", "away", 100), ["M ", "- f"]);
+}
