@@ -9,7 +9,7 @@ ARG BINARIES=compiled
 # Releases pass BASE=minimal: a few libraries and tools of Debian, without a package manager.
 ARG BASE=debian:bookworm-slim
 
-FROM rust:1.95-bookworm AS compiled
+FROM rust:1.100-bookworm AS compiled
 RUN apt-get update \
     && apt-get install -y --no-install-recommends clang libclang-dev \
     && rm -rf /var/lib/apt/lists/*

@@ -1,5 +1,5 @@
 //! Finds the project's programs. They are in `METAFS_BIN_DIR`, or near the running executable:
-//! tests run from `target/debug/deps`, benchmarks from `target/debug`.
+//! tests run from `target/debug/build/PACKAGE/HASH/out`, benchmarks from `target/debug`.
 //!
 //! Without the variable, a test first lets cargo bring the programs up to date.
 
@@ -32,14 +32,20 @@ pub fn find(name: &str) -> anyhow::Result<PathBuf> {
     let executable = std::env::current_exe().context("cannot find the running executable")?;
     let own = executable.parent().context("the running executable has no directory")?;
     let configured = std::env::var_os("METAFS_BIN_DIR").filter(|value| !value.is_empty());
-    match own.parent() {
-        Some(output) if configured.is_none() && own.ends_with("deps") => {
+    match output_of_test(own) {
+        Some(output) if configured.is_none() => {
             static BUILT: OnceLock<anyhow::Result<()>> = OnceLock::new();
             BUILT.get_or_init(|| build(output)).as_ref().map_err(|error| anyhow!("{error:#}"))?;
             search(name, [output])
         }
         _ => search(name, configured.iter().map(Path::new).chain([own])),
     }
+}
+
+/// Returns a directory such as `target/debug`, if `own` is where Cargo puts a test.
+fn output_of_test(own: &Path) -> Option<&Path> {
+    let build = own.ancestors().nth(3)?;
+    build.parent().filter(|_| own.ends_with("out") && build.ends_with("build"))
 }
 
 /// Builds the programs into a directory such as `target/debug`. After `cargo test` for the whole

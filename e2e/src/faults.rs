@@ -8,7 +8,7 @@ use futures::future::try_join_all;
 use metafs_admin_api::{CompactRequest, Role, TransferRequest};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::{Cluster, TIMEOUT};

@@ -25,7 +25,7 @@ use metafs_rpc::proto::hdfs::{
 use parking_lot::Mutex;
 use prost::Message;
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::{Instant, sleep};
 
 use crate::cluster::SUPERUSER;

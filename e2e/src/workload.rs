@@ -18,7 +18,7 @@ use metafs_rpc::proto::hdfs::hdfs_file_status_proto::FileType;
 use metafs_rpc::proto::hdfs::{GetListingRequestProto, GetListingResponseProto};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::cluster::{Cluster, SUPERUSER, TIMEOUT};
 use crate::linearizability::Operation;

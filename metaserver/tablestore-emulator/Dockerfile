@@ -6,7 +6,7 @@
 # build context, and pass --build-arg BINARIES=prebuilt.
 ARG BINARIES=compiled
 
-FROM rust:1.95-bookworm AS compiled
+FROM rust:1.100-bookworm AS compiled
 RUN apt-get update \
     && apt-get install -y --no-install-recommends clang libclang-dev \
     && rm -rf /var/lib/apt/lists/*

@@ -65,7 +65,7 @@ impl Target for Images {
     fn read(&self, input: &[u8]) -> anyhow::Result<()> {
         let ((directory, image), bytes) = choose(&self.images, input)?;
         fs::write(&image.path, bytes)?;
-        let digest = format!("{:x} *fsimage\n", Md5::digest(bytes));
+        let digest = format!("{} *fsimage\n", hex::encode(Md5::digest(bytes)));
         fs::write(image.path.with_added_extension("md5"), digest)?;
         let export = export(directory, image)?;
         imported(&export).expect("no server may refuse what the converter has accepted");

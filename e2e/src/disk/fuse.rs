@@ -10,10 +10,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, LockOwner, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
-    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request, TimeOrNow,
-    WriteFlags,
+    Errno, FallocateFlags, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
+    INodeNo, LockOwner, Mode, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request,
+    SecurityContext, SetAttr, TimeOrNow, WriteFlags,
 };
 use parking_lot::{Mutex, MutexGuard};
 
@@ -23,9 +23,6 @@ use super::volume::{Inode, Kind, Volume};
 
 /// How long the kernel may cache attributes and names. Only the kernel changes them.
 const CACHE_TIME: Duration = Duration::from_secs(3600);
-
-/// The flag of `fallocate` that keeps the size of the file.
-const KEEP_SIZE: i32 = 1;
 
 /// An open directory: names, inodes and types.
 type Listing = Vec<(OsString, u64, FileType)>;
@@ -118,8 +115,8 @@ fn attributes(volume: &Volume, number: u64) -> Result<FileAttr, Errno> {
     })
 }
 
-fn permissions(mode: u32, umask: u32) -> u16 {
-    (mode & !umask & 0o7777) as u16
+fn permissions(mode: Mode, umask: Mode) -> u16 {
+    (mode - umask).bits()
 }
 
 impl Filesystem for Mount {
@@ -138,30 +135,20 @@ impl Filesystem for Mount {
         &self,
         _: &Request,
         inode: INodeNo,
-        mode: Option<u32>,
-        _uid: Option<u32>,
-        _gid: Option<u32>,
-        size: Option<u64>,
-        _atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _ctime: Option<SystemTime>,
+        changes: SetAttr,
         _: Option<FileHandle>,
-        _crtime: Option<SystemTime>,
-        _chgtime: Option<SystemTime>,
-        _bkuptime: Option<SystemTime>,
-        _flags: Option<BsdFileFlags>,
         _kill_suid_gid: bool,
         reply: ReplyAttr,
     ) {
         let changed = self.with(|volume| {
-            if let Some(size) = size {
+            if let Some(size) = changes.size {
                 volume.truncate(inode.0, size)?;
             }
             let changed = volume.get_mut(inode.0)?;
-            if let Some(mode) = mode {
-                changed.mode = permissions(mode, 0);
+            if let Some(mode) = changes.mode {
+                changed.mode = permissions(mode, Mode::empty());
             }
-            match mtime {
+            match changes.mtime {
                 Some(TimeOrNow::SpecificTime(time)) => changed.modified = time,
                 Some(TimeOrNow::Now) => changed.modified = SystemTime::now(),
                 None => {}
@@ -179,9 +166,10 @@ impl Filesystem for Mount {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        umask: u32,
+        mode: Mode,
+        umask: Mode,
         _: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let made = self.with(|volume| {
@@ -237,11 +225,12 @@ impl Filesystem for Mount {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        umask: u32,
-        _flags: i32,
+        mode: Mode,
+        umask: Mode,
+        _: OpenFlags,
         _kill_suid_gid: bool,
         _: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
         let made = self.with(|volume| {
@@ -327,13 +316,13 @@ impl Filesystem for Mount {
         _: FileHandle,
         offset: u64,
         length: u64,
-        mode: i32,
+        mode: FallocateFlags,
         reply: ReplyEmpty,
     ) {
-        if mode & !KEEP_SIZE != 0 {
+        let keep_size = mode == FallocateFlags::FALLOC_FL_KEEP_SIZE;
+        if !keep_size && !mode.is_empty() {
             return reply.error(Errno::EOPNOTSUPP);
         }
-        let keep_size = mode & KEEP_SIZE != 0;
         let end = offset.saturating_add(length);
         done(self.with(|volume| volume.allocate(inode.0, end, keep_size)), reply);
     }

@@ -5,7 +5,7 @@ use std::ffi::{OsStr, OsString};
 use std::time::SystemTime;
 
 use fuser::Errno;
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::StdRng;
 
 use super::content::{Content, PAGE};

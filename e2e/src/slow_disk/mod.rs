@@ -64,7 +64,8 @@ impl SlowDisk {
     pub async fn new() -> anyhow::Result<Self> {
         let dir = TempDir::with_prefix("metafs-slow-disk-")?;
         std::fs::write(dir.path().join("preload.c"), include_str!("preload.c"))?;
-        let arguments = ["-shared", "-fPIC", "-O1", "-o", LIBRARY, "preload.c"];
+        // C23, by the name that the GCC of Debian 12 knows too.
+        let arguments = ["-std=gnu2x", "-shared", "-fPIC", "-O1", "-o", LIBRARY, "preload.c"];
         daemon::run(Command::new("cc").args(arguments).current_dir(dir.path())).await?;
         let control = File::create_new(dir.path().join(CONTROL))?;
         control.set_len(Field::Held.offset() + 8)?;

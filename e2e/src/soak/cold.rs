@@ -1,6 +1,5 @@
 //! The option `--cold`: tiny caches, a slow disk, and more rows than the caches hold.
 
-use std::convert::Infallible;
 use std::ffi::OsStr;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -86,7 +85,7 @@ async fn import_tree(cluster: &Cluster) -> anyhow::Result<()> {
 }
 
 /// Moves new rows into table files, and keeps the log. Otherwise they would stay in the memtable.
-async fn flush(server: metafs_admin_api::Client) -> Infallible {
+async fn flush(server: metafs_admin_api::Client) -> ! {
     loop {
         // This fails during faults.
         let _ = server.compact(&CompactRequest { keep_entries: u64::MAX }).await;
@@ -95,7 +94,7 @@ async fn flush(server: metafs_admin_api::Client) -> Infallible {
 }
 
 /// Lists random directories of the tree whenever the server answers, until an answer is wrong.
-async fn list(server: SocketAddr, listings: &AtomicU64) -> anyhow::Result<Infallible> {
+async fn list(server: SocketAddr, listings: &AtomicU64) -> anyhow::Result<!> {
     let mut client = Client::of(server, "archivist");
     client.retry_timeout = Duration::ZERO;
     let expected = Vec::from_iter((0..FILES_PER_DIRECTORY).map(|file| format!("f{file:06}")));

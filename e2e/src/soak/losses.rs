@@ -5,7 +5,7 @@ use std::time::Duration;
 use metafs_admin_api::{CompactRequest, Status};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::sleep;
 
 use crate::cluster::{Cluster, TIMEOUT};

@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use futures::future::join_all;
 use metafs_admin_api::{Client, LearnerRequest, Role, Status, TransferRequest, VotersRequest};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::{sleep, timeout};
 
 use crate::cluster::TIMEOUT;

@@ -16,7 +16,7 @@ use metafs_rpc::proto::hdfs::GetFileInfoResponseProto;
 use metafs_sasl::Protection::{Authentication, Integrity, Privacy};
 use metafs_sasl::{SaslError, gssapi};
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tokio::net::TcpStream;
 use tokio::process::Command;
 

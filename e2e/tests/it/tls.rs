@@ -285,9 +285,9 @@ async fn every_admin_route_rejects_and_audits_each_wrong_caller_and_changes_noth
             Tls::new(&Pem { authorities: ca.certificate.clone(), ..pem }, &[], Mode::Require)
         };
         let caller = |config: Option<metafs_tls::ClientConfig>, key: Option<&str>| {
-            let builder = reqwest::Client::builder().no_proxy().pool_max_idle_per_host(0);
+            let builder = metafs_tls::http_client().no_proxy().pool_max_idle_per_host(0);
             let (scheme, builder) = match config {
-                Some(config) => ("https", builder.use_preconfigured_tls(config)),
+                Some(config) => ("https", builder.tls_backend_preconfigured(config)),
                 None => ("http", builder),
             };
             let url = format!("{scheme}://{}", server.address(ports::ADMIN));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::Secret;
 use kube::core::ObjectMeta;
-use rand::RngCore;
+use rand::Rng;
 
 use crate::cluster_secret::KEY;
 use crate::names::{self, Group};

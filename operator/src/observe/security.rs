@@ -70,7 +70,7 @@ pub async fn observe(
 
 /// The health port answers even if the certificate is wrong. `None`: it does not answer.
 async fn request_problems(host: &str) -> Option<Vec<SecurityProblem>> {
-    let http = reqwest::Client::builder().no_proxy().tls_built_in_root_certs(false);
+    let http = metafs_tls::http_client().no_proxy();
     let http = http.redirect(reqwest::redirect::Policy::none()).timeout(STATUS_TIMEOUT);
     let url = format!("http://{host}:{}/security", names::HEALTH_PORT);
     let response = http.build().ok()?.get(url).send().await.ok()?;

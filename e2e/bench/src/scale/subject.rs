@@ -102,7 +102,7 @@ impl Subject {
         Ok(cpu_seconds)
     }
 
-    async fn show_progress(&self, what: &str) -> std::convert::Infallible {
+    async fn show_progress(&self, what: &str) -> ! {
         loop {
             tokio::time::sleep(PROGRESS_INTERVAL).await;
             let status = self.server().admin().datanodes().await.unwrap_or_default();

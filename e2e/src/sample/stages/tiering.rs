@@ -34,7 +34,7 @@ pub(super) async fn transfer(
 ) -> anyhow::Result<Bytes> {
     let address = cluster.server(0).webhdfs_address();
     let url = format!("http://{address}/webhdfs/v1{path}?op={op}&user.name={SUPERUSER}");
-    let client = reqwest::Client::builder().no_proxy().timeout(TIMEOUT).build()?;
+    let client = metafs_tls::http_client().no_proxy().timeout(TIMEOUT).build()?;
     let response = client.request(method.parse()?, url).body(body.to_vec()).send().await?;
     let (status, body) = (response.status(), response.bytes().await?);
     ensure!(status.is_success(), "{op} of {path}: {status} {body:?}");

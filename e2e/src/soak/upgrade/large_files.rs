@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use rand::rngs::StdRng;
-use rand::{RngCore as _, SeedableRng as _};
+use rand::{Rng as _, SeedableRng as _};
 
 use crate::cluster::{Cluster, SUPERUSER, TIMEOUT};
 use crate::wait::eventually;
@@ -36,7 +36,7 @@ pub struct LargeFiles {
 
 impl LargeFiles {
     pub fn new(servers: webhdfs::Client) -> anyhow::Result<Self> {
-        let datanodes = reqwest::Client::builder().no_proxy().timeout(TIMEOUT * 4).build()?;
+        let datanodes = metafs_tls::http_client().no_proxy().timeout(TIMEOUT * 4).build()?;
         let (acknowledged, failed) = (Vec::new(), Vec::new());
         Ok(Self { servers, datanodes, started: 0, acknowledged, failed, checked: 0, appended: 0 })
     }

@@ -18,7 +18,7 @@ use metafs_namespace::settings::{
 use metafs_types::wall_clock::now_ms;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::binaries::Programs;
 use crate::cluster::{Cluster, Options, TIMEOUT};

@@ -23,9 +23,9 @@ impl Kubernetes {
         let decode = |value: &Value| STANDARD.decode(value.as_str().unwrap_or_default());
         let ca = decode(&cluster["certificate-authority-data"])?;
         let pem = [decode(&user["client-certificate-data"])?, decode(&user["client-key-data"])?];
-        let client = Client::builder()
+        let client = metafs_tls::http_client()
             .no_proxy()
-            .add_root_certificate(Certificate::from_pem(&ca)?)
+            .tls_certs_merge([Certificate::from_pem(&ca)?])
             .identity(Identity::from_pem(&pem.concat())?)
             .build()?;
         let url = cluster["server"].as_str().context("no server")?.to_owned();

@@ -107,7 +107,7 @@ async fn a_byte_order_mark_on_one_side_does_no_harm() {
 
 /// Sends a request as the programs of c32c2f0 do. Returns the status and the body of its answer.
 async fn send_in_clear(address: SocketAddr, key: &str) -> (StatusCode, String) {
-    let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let http = metafs_tls::http_client().no_proxy().build().unwrap();
     let request = http.put(format!("http://{address}/v1/log-level")).bearer_auth(key);
     let response = request.json(&level("debug")).send().await.unwrap();
     (response.status(), response.text().await.unwrap())
@@ -200,7 +200,7 @@ async fn exports_and_imports_are_streamed() {
 #[tokio::test]
 async fn a_body_with_a_wrong_signature_is_rejected() {
     let address = server(KEY).await;
-    let http = reqwest::Client::new();
+    let http = metafs_tls::http_client().build().unwrap();
     let url = format!("http://{address}/v1/import");
     let rejected = http.post(&url).send().await.unwrap();
     assert_eq!(rejected.status(), 401);

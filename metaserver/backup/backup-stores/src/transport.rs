@@ -52,7 +52,8 @@ impl Transport {
 
     fn client(authority: Option<&str>, idle: usize) -> Result<reqwest::Client, StoreError> {
         let invalid = |why: &str| StoreErrorKind::NoCredentials.error(format!("ca.crt {why}"));
-        let mut builder = reqwest::Client::builder()
+        let mut builder = metafs_tls::http_client()
+            .tls_certs_merge(metafs_tls::public_authorities())
             .user_agent(concat!("metafs/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(TIMEOUT)
@@ -65,10 +66,10 @@ impl Transport {
             if certificates.is_empty() {
                 return Err(invalid("must have certificates in PEM"));
             }
-            builder = certificates.into_iter().fold(builder, |b, c| b.add_root_certificate(c));
+            builder = builder.tls_certs_merge(certificates);
         }
         builder.build().map_err(|error| {
-            invalid(&format!("or the system has an invalid certificate: {}", root_cause(&error)))
+            invalid(&format!("has an invalid certificate: {}", root_cause(&error)))
         })
     }
 

@@ -127,7 +127,7 @@ impl WitnessReader for BucketWitnesses {
     ) -> BoxFuture<'a, Result<u64, StoreError>> {
         Box::pin(async move {
             let former = objects.former.iter().filter(|own| own.eras.contains(&era));
-            let recorded = Some(&objects.place).filter(|_| self.with_recorded);
+            let recorded = self.with_recorded.then_some(&objects.place);
             let mut places = Vec::from_iter(self.place.iter().chain(recorded));
             places.extend(former.map(|own| &own.home.place));
             places.dedup();

@@ -88,7 +88,8 @@ pub struct HttpTransport {
 impl HttpTransport {
     /// Creates the pool. It does not connect yet.
     pub fn new(settings: &HttpSettings) -> Result<Self, reqwest::Error> {
-        let mut builder = reqwest::Client::builder()
+        let mut builder = metafs_tls::http_client()
+            .tls_certs_merge(metafs_tls::public_authorities())
             .connect_timeout(settings.connect_timeout)
             .pool_max_idle_per_host(settings.idle_connections)
             .pool_idle_timeout(settings.idle_timeout)
@@ -96,7 +97,7 @@ impl HttpTransport {
             .redirect(reqwest::redirect::Policy::none())
             .http1_only();
         for certificate in &settings.root_certificates {
-            builder = builder.add_root_certificate(reqwest::Certificate::from_pem(certificate)?);
+            builder = builder.tls_certs_merge([reqwest::Certificate::from_pem(certificate)?]);
         }
         Ok(Self { client: builder.build()?, max_response: settings.max_response })
     }

@@ -50,7 +50,7 @@ fn describe_one(der: &[u8]) -> Result<Description, Error> {
         issuer: certificate.issuer().to_string(),
         not_before: time(certificate.validity().not_before),
         not_after: time(certificate.validity().not_after),
-        fingerprint: format!("{:x}", Sha256::digest(der)),
+        fingerprint: hex::encode(Sha256::digest(der)),
         hosts: names.iter().flat_map(|names| &names.value.general_names).filter_map(host).collect(),
     })
 }

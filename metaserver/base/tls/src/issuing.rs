@@ -30,7 +30,7 @@ pub struct Issued {
 pub fn issue_authority(name: &str, now: SystemTime, lifetime: Duration) -> Result<Issued, Error> {
     let key = KeyPair::generate()?;
     // Some clients find an authority by its name alone, which may have 64 characters.
-    let id = format!("{:x}", Sha256::digest(key.public_key_raw()));
+    let id = hex::encode(Sha256::digest(key.public_key_raw()));
     let mut params = params(&format!("{name:.50} CA {id:.8}"), &[], now, lifetime)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyCertSign, CrlSign];

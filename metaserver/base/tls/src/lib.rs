@@ -2,13 +2,14 @@
 //!
 //! [`issue_authority`] and [`issue`] create certificates, and [`Pem::check`] says what is wrong
 //! with one. [`Tls`] opens and accepts connections, with certificates that can be replaced at any
-//! time.
+//! time. Each HTTP client starts with [`http_client`].
 //!
 //! Several clusters may share an authority. So a peer belongs to the cluster only if its
 //! certificate is also valid for one of the cluster's names. See `docs/adr/0062-tls.md`.
 
 #[cfg(test)]
 mod cert_manager_tests;
+mod clients;
 mod description;
 mod endpoint;
 mod error;
@@ -19,6 +20,7 @@ mod stream;
 mod tests;
 mod verifier;
 
+pub use clients::{client_trusting, http_client, public_authorities};
 pub use description::{Description, describe};
 pub use endpoint::{Mode, Tls, host_of, starts_with_tls};
 pub use error::{Error, cause};

@@ -19,6 +19,8 @@ use crate::error::{Error, KEY_TYPES};
 
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
+/// It has no post-quantum key exchange.
+#[expect(deprecated, reason = "the alternative, AWS-LC, is a large library in C")]
 pub(crate) static PROVIDER: LazyLock<Arc<CryptoProvider>> =
     LazyLock::new(|| Arc::new(ring::default_provider()));
 

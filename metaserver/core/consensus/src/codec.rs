@@ -151,7 +151,7 @@ pub fn decode_first<'a, T: DeserializeOwned>(
     what: &'static str,
     bytes: &'a [u8],
 ) -> Result<(T, &'a [u8]), CodecError> {
-    postcard::take_from_bytes(body(what, bytes)?).map_err(|e| CodecError::malformed(what, e))
+    positional::take(body(what, bytes)?).map_err(|e| CodecError::malformed(what, e))
 }
 
 /// Checks the version byte, and returns what follows it.
@@ -211,7 +211,7 @@ pub fn decode_entry(mut record: Bytes) -> Result<Entry, CodecError> {
             EntryPayload::Normal(CommandBytes(record))
         }
         PayloadKind::Membership => {
-            let code: MembershipCode = postcard::from_bytes(rest).map_err(error)?;
+            let code: MembershipCode = positional::decode(rest).map_err(error)?;
             EntryPayload::Membership(code.membership()?)
         }
     };

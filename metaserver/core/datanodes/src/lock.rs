@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use parking_lot::{FairMutex, FairMutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 const MAX_PAUSE: Duration = Duration::from_millis(2);
 
@@ -19,19 +19,19 @@ pub(crate) static CORES: LazyLock<usize> =
 pub(crate) struct SlicedLock<T> {
     value: RwLock<T>,
     /// Held for a slice and its pause, so that a call waits for one slice at most.
-    turn: Mutex<()>,
+    turn: FairMutex<()>,
     /// A turn for each core. A further slice would hold the lock while it waits for a core.
-    parallel_turns: Box<[Mutex<()>]>,
+    parallel_turns: Box<[FairMutex<()>]>,
     /// How often a call has waited.
     delays: AtomicU64,
 }
 
 impl<T> SlicedLock<T> {
     pub fn new(value: T) -> Self {
-        let parallel_turns = (0..*CORES).map(|_| Mutex::new(())).collect();
+        let parallel_turns = (0..*CORES).map(|_| FairMutex::new(())).collect();
         Self {
             value: RwLock::new(value),
-            turn: Mutex::new(()),
+            turn: FairMutex::new(()),
             parallel_turns,
             delays: AtomicU64::new(0),
         }
@@ -69,11 +69,11 @@ impl<T> SlicedLock<T> {
     pub fn parallel_slice<R>(&self, work: impl FnOnce(&T) -> R) -> R {
         let turns = &self.parallel_turns;
         let any: usize = rand::random_range(0..turns.len());
-        let turn = turns.iter().find_map(Mutex::try_lock).unwrap_or_else(|| turns[any].lock());
+        let turn = turns.iter().find_map(FairMutex::try_lock).unwrap_or_else(|| turns[any].lock());
         self.in_turn(turn, || work(&self.value.read()))
     }
 
-    fn in_turn<R>(&self, _turn: MutexGuard<'_, ()>, work: impl FnOnce() -> R) -> R {
+    fn in_turn<R>(&self, _turn: FairMutexGuard<'_, ()>, work: impl FnOnce() -> R) -> R {
         let (start, delays) = (Instant::now(), self.delays.load(Ordering::Relaxed));
         let result = work();
         if self.delays.load(Ordering::Relaxed) != delays {

@@ -12,7 +12,7 @@ use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::striping::InternalId;
 use parking_lot::RwLockReadGuard;
-use rand::Rng;
+use rand::RngExt;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::datanode::Datanode;
@@ -210,7 +210,7 @@ impl State {
         &self,
         request: &placement::Request,
         is_fit: &dyn Fn(&Datanode) -> bool,
-        rng: &mut impl Rng,
+        rng: &mut impl RngExt,
         now: Instant,
     ) -> Vec<Location> {
         self.choose_as(request, is_fit, rng, now, |Choice { datanode, storage }| {
@@ -223,7 +223,7 @@ impl State {
         &self,
         request: &placement::Request,
         is_fit: &dyn Fn(&Datanode) -> bool,
-        rng: &mut impl Rng,
+        rng: &mut impl RngExt,
         now: Instant,
         describe: impl Fn(Choice<'_>) -> T,
     ) -> Vec<T> {

@@ -17,7 +17,7 @@ use crate::version::{Feature, Format};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FormError {
     #[error("{0}")]
-    Head(#[from] postcard::Error),
+    Head(#[from] positional::Error),
     /// What follows the head is no tail.
     #[error("{0} bytes too many")]
     Tail(usize),
@@ -123,7 +123,7 @@ pub fn encode<T: Form>(value: &T) -> Result<Vec<u8>, FormError> {
 /// Decodes a value that fills all of `bytes`.
 #[inline]
 pub fn decode<T: Form>(bytes: &[u8]) -> Result<T, FormError> {
-    match postcard::take_from_bytes(bytes) {
+    match positional::take(bytes) {
         Ok((value, [])) => Ok(value),
         Ok((mut value, rest)) => tail::Nested.read(&mut value, rest).map(|()| value),
         Err(error) => T::from_format_1(bytes).ok_or(error.into()),
@@ -133,7 +133,7 @@ pub fn decode<T: Form>(bytes: &[u8]) -> Result<T, FormError> {
 /// Decodes a head from its parts, such as an older head and the defaults of the fields it lacks.
 #[cold]
 pub fn decode_head<T: Form>(parts: &[&[u8]]) -> Option<T> {
-    match postcard::take_from_bytes(&parts.concat()) {
+    match positional::take(&parts.concat()) {
         Ok((value, [])) => Some(value),
         _ => None,
     }
@@ -206,7 +206,7 @@ pub mod tail {
         pub fn read(self, field: &mut impl Form, mut tail: &[u8]) -> Result<(), FormError> {
             let mut last = 0;
             loop {
-                let entry = postcard::take_from_bytes::<(u32, &[u8])>(tail).ok();
+                let entry = positional::take::<(u32, &[u8])>(tail).ok();
                 let entry = entry.filter(|((tag, _), _)| *tag > last);
                 let ((tag, bytes), rest) = entry.ok_or(FormError::Tail(tail.len()))?;
                 field.read_field(tag, bytes)?;

@@ -58,7 +58,7 @@ fn unpack<'a>(
     mut visit: impl FnMut(Call<'a>, &'a [u8]),
 ) -> Result<(), RowsError> {
     while !pack.is_empty() {
-        let ((call, reply), rest) = postcard::take_from_bytes(pack).map_err(error)?;
+        let ((call, reply), rest) = positional::take(pack).map_err(error)?;
         visit(call, reply);
         pack = rest;
     }
@@ -157,7 +157,7 @@ impl Generation {
 
 /// The last pack of each generation, at one moment.
 #[derive(Clone)]
-pub(crate) struct LastPacks(SmallVec<[(u64, u32); 4]>);
+pub(crate) struct LastPacks(SmallVec<(u64, u32), 4>);
 
 impl LastPacks {
     /// Whether a pack existed at that moment.

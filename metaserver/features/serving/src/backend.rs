@@ -213,7 +213,8 @@ impl RaftBackend {
         if !leads() {
             return None;
         }
-        Some(write_cost::admit(&self.server, caller, mutation).await).filter(|_| leads())
+        let admitted = write_cost::admit(&self.server, caller, mutation).await;
+        leads().then_some(admitted)
     }
 
     async fn propose(&self, op: Op) -> Result<(), FsError> {

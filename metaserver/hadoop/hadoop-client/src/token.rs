@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use metafs_hadoop_proto::common::TokenProto;
 pub use metafs_hadoop_proto::hdfs::AccessModeProto as Mode;
 use metafs_hadoop_proto::hdfs::BlockTokenSecretProto;

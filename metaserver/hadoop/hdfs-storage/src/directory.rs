@@ -112,7 +112,7 @@ impl ImageFile {
             done += count as u64;
             progress(done);
         }
-        let found = format!("{:x}", digest.finalize());
+        let found = hex::encode(digest.finalize());
         if found.eq_ignore_ascii_case(expected) {
             return Ok(());
         }

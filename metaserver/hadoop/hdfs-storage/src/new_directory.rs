@@ -107,7 +107,7 @@ impl NewDirectory {
         let finish = || {
             let Digesting { file, digest } = out.into_inner().map_err(|it| it.into_error())?;
             file.sync_all()?;
-            let line = format!("{:x} *{name}\n", digest.finalize());
+            let line = format!("{} *{name}\n", hex::encode(digest.finalize()));
             write_synced(&path.with_added_extension("md5"), &line)?;
             write_synced(&self.current.join("seen_txid"), &format!("{txid}\n"))?;
             fs::rename(&next, &path)?;

@@ -48,8 +48,8 @@ fn start_writers(node: &Arc<Replica>) -> tokio::task::JoinSet<()> {
     for writer in 0..64 {
         let node = node.clone();
         writers.spawn(async move {
-            for number in 0.. {
-                let file = put_file(&format!("/{writer}/{}", number % 50), vec![7; 2000]);
+            for number in (0..50).cycle() {
+                let file = put_file(&format!("/{writer}/{number}"), vec![7; 2000]);
                 propose_to(&node, file).await.reply.unwrap();
             }
         });

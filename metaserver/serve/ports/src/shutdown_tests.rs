@@ -1,6 +1,5 @@
 //! Tests of requests that cross the shutdown of a port.
 
-use std::convert::Infallible;
 use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +37,7 @@ impl Handler for Empty {
         connection: Connection,
         shutdown: CancellationToken,
     ) {
-        let service = service_fn(|_| ready(Ok::<_, Infallible>(Response::new(String::new()))));
+        let service = service_fn(|_| ready(Ok::<_, !>(Response::new(String::new()))));
         http::serve(stream, &connection, LIMITS, service, shutdown).await.unwrap();
     }
 }

@@ -1,6 +1,5 @@
 //! Serves WebHDFS on a listening port.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -124,9 +123,8 @@ impl WebPort {
             }
         };
         let origin = &Origin { client: connection.client(), is_tls, sender: None };
-        let service = service_fn(|request| async move {
-            Ok::<_, Infallible>(server.respond(request, origin).await)
-        });
+        let service =
+            service_fn(|request| async move { Ok::<_, !>(server.respond(request, origin).await) });
         http::serve(stream, connection, limits, service, shutdown).await.map_err(io::Error::other)
     }
 }

@@ -29,6 +29,7 @@ pub fn acceptor(certificate: &Path, key: &Path) -> Result<TlsAcceptor, TlsError>
     // The error of the parser may quote a line of the key.
     let key = PrivateKeyDer::from_pem_slice(read(key)?.as_bytes())
         .map_err(|_| failed(key, "the file has no valid private key in PEM format".into()))?;
+    #[expect(deprecated, reason = "the servers use ring too")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?

@@ -29,7 +29,7 @@ impl OpenTable {
     pub fn next_auto_increment(&self, now: i64) -> i64 {
         let micros = now.saturating_mul(1000);
         let next = |last: i64| Some(last.saturating_add(1).max(micros));
-        match self.last_auto_increment.fetch_update(Ordering::AcqRel, Ordering::Acquire, next) {
+        match self.last_auto_increment.try_update(Ordering::AcqRel, Ordering::Acquire, next) {
             Ok(last) | Err(last) => last.saturating_add(1).max(micros),
         }
     }
@@ -137,8 +137,8 @@ fn decode_definition(stored: &[u8], value: &[u8]) -> Result<Option<(String, Tabl
 
 /// Returns the changes that store a definition and the next free table id.
 pub fn put_definition(instance: &str, table: &Table, next_id: u32) -> Result<Vec<Change>> {
-    let row = postcard::to_stdvec(table).map_err(OtsError::internal)?;
-    let id = postcard::to_stdvec(&next_id).map_err(OtsError::internal)?;
+    let row = postcard::to_vec(table).map_err(OtsError::internal)?;
+    let id = postcard::to_vec(&next_id).map_err(OtsError::internal)?;
     Ok(vec![(definition_key(instance, &table.name), Some(row)), (DEFINITIONS.to_vec(), Some(id))])
 }
 

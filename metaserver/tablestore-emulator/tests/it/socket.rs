@@ -39,7 +39,7 @@ async fn start() -> RunningServer {
     RunningServer {
         endpoint,
         control: control_endpoint,
-        http: reqwest::Client::new(),
+        http: metafs_tls::http_client().build().unwrap(),
         stop: Some(stop),
         server,
     }

@@ -59,10 +59,10 @@ impl Client {
         timeout: Duration,
         tls: Option<&Tls>,
     ) -> Result<Self, ClientError> {
-        let (address, builder) = (address.into(), reqwest::Client::builder());
+        let (address, builder) = (address.into(), metafs_tls::http_client());
         let (scheme, builder) = match tls.and_then(Tls::member_client) {
-            Some(config) => ("https", builder.use_preconfigured_tls(config)),
-            None => ("http", builder.tls_built_in_root_certs(false)),
+            Some(config) => ("https", builder.tls_backend_preconfigured(config)),
+            None => ("http", builder),
         };
         // Members are reached directly, even if the environment sets a proxy.
         let http = builder

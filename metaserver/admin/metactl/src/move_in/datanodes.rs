@@ -1,6 +1,5 @@
 //! Runs `metactl move-in datanodes`, and keeps the cluster's list of the DataNodes of HDFS current.
 
-use std::convert::Infallible;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -120,11 +119,8 @@ pub(super) fn warn(error: &anyhow::Error) {
 }
 
 /// Refreshes the list for as long as it is polled. Of successive failures, it prints the first.
-pub(super) async fn watch(
-    mut cluster: ClusterClient,
-    namenodes: anyhow::Result<NameNodes>,
-) -> Infallible {
-    let Ok(namenodes) = namenodes.inspect_err(warn) else { return std::future::pending().await };
+pub(super) async fn watch(mut cluster: ClusterClient, namenodes: anyhow::Result<NameNodes>) -> ! {
+    let Ok(namenodes) = namenodes.inspect_err(warn) else { std::future::pending::<!>().await };
     let mut has_failed = false;
     loop {
         let refreshed = async {

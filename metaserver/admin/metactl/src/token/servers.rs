@@ -96,8 +96,7 @@ impl Servers {
     }
 
     fn client(&self) -> anyhow::Result<Client> {
-        let mut builder = Client::builder()
-            .tls_built_in_root_certs(self.ca_file.is_none())
+        let mut builder = metafs_tls::http_client()
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT)
@@ -105,7 +104,9 @@ impl Servers {
         if let Some(file) = &self.ca_file {
             let roots = Certificate::from_pem_bundle(read(file)?.as_bytes()).unwrap_or_default();
             anyhow::ensure!(!roots.is_empty(), "{} has no certificate in PEM", file.display());
-            builder = roots.into_iter().fold(builder, |b, root| b.add_root_certificate(root));
+            builder = builder.tls_certs_merge(roots);
+        } else {
+            builder = builder.tls_certs_merge(metafs_tls::public_authorities());
         }
         Ok(builder.build()?)
     }

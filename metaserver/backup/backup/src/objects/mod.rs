@@ -100,8 +100,7 @@ impl ObjectBackup {
     pub async fn probe(&self, interval: Duration) -> Result<(), OperationError> {
         while self.probed.lock().is_none_or(|at| at.elapsed() >= interval) {
             probe::probe(&self.prefix, self.random.nonce() as u64).await?;
-            if self.owed_probes.fetch_update(Relaxed, Relaxed, |owed| owed.checked_sub(1)).is_err()
-            {
+            if self.owed_probes.try_update(Relaxed, Relaxed, |owed| owed.checked_sub(1)).is_err() {
                 *self.probed.lock() = Some(Instant::now());
                 self.prefix.remove_leftovers().await;
             }

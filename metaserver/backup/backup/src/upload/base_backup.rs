@@ -4,7 +4,6 @@
 //! The journal continues meanwhile, and the previous backup stays complete until the new one is.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -40,7 +39,7 @@ const MAX_RUNS: usize = 1_000;
 const MAX_JOURNAL_BYTES: u64 = 1_000_000_000;
 
 /// Writes base backups and collects garbage until the session ends.
-pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<!, SessionEnd> {
     let (sender, receiver) = watch::channel(None);
     tokio::select! {
         biased;
@@ -64,7 +63,7 @@ async fn collect(session: &Session<'_>, mut garbage: watch::Receiver<Option<(Met
 async fn write_bases(
     session: &Session<'_>,
     garbage: &watch::Sender<Option<(Meta, u64)>>,
-) -> Result<Infallible, SessionEnd> {
+) -> Result<!, SessionEnd> {
     // The number of the next row. Numbers are never reused within an epoch, even if a write failed.
     let mut next = 0;
     loop {

@@ -1,7 +1,5 @@
 //! Reports a store that deletes rows by their age. An administrator can turn that on at any time.
 
-use std::convert::Infallible;
-
 use crate::retry::Outage;
 
 use super::SessionEnd;
@@ -10,7 +8,7 @@ use super::session::Session;
 /// The heartbeats between two checks. Tablestore's shortest time to live is a day.
 const HEARTBEATS: u32 = 6;
 
-pub(super) async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub(super) async fn run(session: &Session<'_>) -> Result<!, SessionEnd> {
     loop {
         // After an error the last answer stays. The other requests report an outage.
         if let Ok(found) = session.store.expiry().await {

@@ -3,8 +3,6 @@
 //! Usually the owner first removes a backup from that row, and then deletes its rows. Here the
 //! order is reversed, for the backups whose retention has ended. The next write drops them too.
 
-use std::convert::Infallible;
-
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -21,7 +19,7 @@ pub async fn run(
     store: &dyn Store,
     config: &UploadConfig,
     status: &watch::Sender<UploadStatus>,
-) -> Infallible {
+) -> ! {
     let retrier = Retrier::new(config.random.clone(), |_| ());
     let is_full = |s: &UploadStatus| s.outage.iter().any(|o| o.kind == StoreErrorKind::Quota);
     let (mut watched, mut cleared) = (status.subscribe(), None);

@@ -1,7 +1,5 @@
 //! Periodic work of a session: heartbeats, and saving the progress in the cluster.
 
-use std::convert::Infallible;
-
 use metafs_namespace::backup::UploadProgress;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -13,7 +11,7 @@ use super::SessionEnd;
 use super::session::{JournalEnd, Session};
 
 /// Writes a heartbeat at each interval, together with the end of the journal.
-pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<!, SessionEnd> {
     let mut tick = tokio::time::interval(session.config.heartbeat);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     tick.tick().await;
@@ -44,7 +42,7 @@ pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
 ///
 /// The change log is truncated up to the saved index. So this is the end of a committed batch: the
 /// next batch needs all changes after it.
-pub async fn save_progress(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub async fn save_progress(session: &Session<'_>) -> Result<!, SessionEnd> {
     let mut journal_end = session.journal_end.subscribe();
     let mut saved = journal_end.borrow_and_update().to;
     loop {

@@ -8,7 +8,6 @@
 //! batch from one that was never written. An empty batch says so for the last changes.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::StreamExt;
@@ -53,7 +52,7 @@ struct BuiltBatch {
 }
 
 /// Writes the journal until the session ends.
-pub async fn run(session: &Session<'_>, start: SessionStart) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>, start: SessionStart) -> Result<!, SessionEnd> {
     let (sender, receiver) = mpsc::channel(1);
     tokio::select! {
         biased;
@@ -81,7 +80,7 @@ async fn build(
     session: &Session<'_>,
     start: SessionStart,
     sender: mpsc::Sender<BuiltBatch>,
-) -> Result<Infallible, SessionEnd> {
+) -> Result<!, SessionEnd> {
     let mut applied = session.source.applied();
     let format = session.ownership.meta().await.format;
     let mut builder = BatchBuilder {
@@ -359,7 +358,7 @@ impl BatchBuilder {
 async fn commit(
     session: &Session<'_>,
     mut receiver: mpsc::Receiver<BuiltBatch>,
-) -> Result<Infallible, SessionEnd> {
+) -> Result<!, SessionEnd> {
     let mut writes = FuturesOrdered::new();
     let in_flight = session.config.in_flight.min(MAX_COMMITS_IN_FLIGHT);
     let mut pending: VecDeque<BuiltBatch> = VecDeque::new();

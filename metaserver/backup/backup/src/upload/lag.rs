@@ -3,7 +3,6 @@
 //! It outlasts the sessions of an upload. A long lag is replicated, so it outlasts the leader too.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -31,7 +30,7 @@ const REPLICATE: Duration = Duration::from_secs(1);
 pub fn track_lag<'a>(
     source: &'a dyn Source,
     status: &'a watch::Sender<UploadStatus>,
-) -> BoxFuture<'a, Infallible> {
+) -> BoxFuture<'a, !> {
     Box::pin(async move { run(source, status, &saved_end(source)).await })
 }
 
@@ -44,7 +43,7 @@ pub async fn run(
     source: &dyn Source,
     status: &watch::Sender<UploadStatus>,
     journal_end: &watch::Sender<JournalEnd>,
-) -> Infallible {
+) -> ! {
     let since_ms = source.upload_progress().behind_since_ms;
     let saved_ms = since_ms
         .and_then(|since_ms| source.clocks().cluster_ms.saturating_sub(since_ms).try_into().ok());
@@ -62,7 +61,7 @@ async fn measure(
     status: &watch::Sender<UploadStatus>,
     mut journal_end: watch::Receiver<JournalEnd>,
     inherited_ms: u64,
-) -> Infallible {
+) -> ! {
     let (mut applied, started) = (source.applied(), Instant::now());
     let mut waiting = VecDeque::from([(*applied.borrow(), 0)]);
     loop {
@@ -94,7 +93,7 @@ async fn measure(
 }
 
 /// Replicates when the lag began. An outage costs two log entries.
-async fn replicate(source: &dyn Source, status: &watch::Sender<UploadStatus>) -> Infallible {
+async fn replicate(source: &dyn Source, status: &watch::Sender<UploadStatus>) -> ! {
     loop {
         sleep(REPLICATE).await;
         let (saved, lag_ms) = (source.upload_progress(), status.borrow().lag_ms);

@@ -3,8 +3,6 @@
 //! A store that goes back by more than a heartbeat loses a revision of the metadata row, and the
 //! next write of that row fails. This finds the shorter losses, with one listing for each revision.
 
-use std::convert::Infallible;
-
 use crate::frame::DamagedRow;
 use crate::meta::Meta;
 use crate::store::Key;
@@ -16,7 +14,7 @@ use super::{SessionEnd, loss};
 const PAGE: usize = 500;
 
 /// Looks for each batch once, after the metadata row has recorded it.
-pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<!, SessionEnd> {
     let committed = |meta: &Meta| meta.open_run().map_or(0, |run| run.committed);
     let mut next = Key::journal(session.ownership.epoch(), 1);
     loop {

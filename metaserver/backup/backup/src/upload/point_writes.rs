@@ -1,7 +1,5 @@
 //! Writes the metadata row for the news about points that should not wait for the next heartbeat.
 
-use std::convert::Infallible;
-
 use tokio::time::Instant;
 
 use super::SessionEnd;
@@ -13,7 +11,7 @@ const BURST: u32 = 8;
 /// It takes so many heartbeats to earn another such write.
 const HEARTBEATS_PER_WRITE: u32 = 3;
 
-pub(super) async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub(super) async fn run(session: &Session<'_>) -> Result<!, SessionEnd> {
     let price = session.config.heartbeat * HEARTBEATS_PER_WRITE;
     let (mut news, mut paid_until) = (session.config.points.subscribe(), Instant::now());
     loop {

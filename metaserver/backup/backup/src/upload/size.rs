@@ -1,7 +1,6 @@
 //! Counts the bytes that the base backups and journals occupy. It lists nothing.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::future::pending;
 
 use super::SessionEnd;
@@ -12,7 +11,7 @@ use crate::read::parity;
 use crate::store::{Key, Store};
 
 /// Publishes the size after each write of the metadata row.
-pub(super) async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub(super) async fn run(session: &Session<'_>) -> Result<!, SessionEnd> {
     let (mut written, mut ends) = (session.meta.subscribe(), BTreeMap::<u64, u64>::new());
     loop {
         let meta = written.borrow_and_update().clone();

@@ -3,7 +3,6 @@
 //! All damage makes a new base backup due. Damage in the current journal also ends the session, and
 //! the next one starts a new chain. The exception is [repeated archiving](metafs_types::archiving).
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
@@ -25,7 +24,7 @@ const RETRY: Duration = Duration::from_secs(300);
 const SETTLE: Duration = Duration::from_secs(600);
 
 /// Verifies until the session ends.
-pub async fn run(session: &Session<'_>) -> Result<Infallible, SessionEnd> {
+pub async fn run(session: &Session<'_>) -> Result<!, SessionEnd> {
     let Session { config, status, .. } = session;
     // Its own failed requests do not stop the upload, and are shown apart.
     let publish = (*status).clone();

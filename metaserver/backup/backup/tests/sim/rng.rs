@@ -5,7 +5,7 @@ use std::sync::Arc;
 use metafs_backup::Random;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 #[derive(Clone)]
 pub struct SeededRng(Arc<Mutex<StdRng>>);

@@ -13,7 +13,8 @@ use futures::future::BoxFuture;
 use futures::stream::{BoxStream, FuturesOrdered};
 use futures::{Stream, StreamExt};
 use openraft::error::{NetworkError, RPCError, Unreachable};
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendResult};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult};
+use tokio::sync::OwnedMutexGuard;
 use tokio::time::sleep_until;
 
 use super::Context;
@@ -50,23 +51,27 @@ pub(super) fn range(rpc: &AppendEntriesRequest<TypeConfig>) -> Range {
 }
 
 pub(super) fn stream_result(
-    response: AppendEntriesResponse<TypeConfig>,
+    answer: AppendAnswer,
     (prev, last): Range,
-) -> Rpc<StreamAppendResult<TypeConfig>> {
-    if matches!(response, AppendEntriesResponse::Conflict) && prev.is_none() {
-        // Openraft would panic on this impossible answer. A faulty peer must not stop the server.
-        let error = io::Error::other("the follower reported a conflict before the first entry");
-        return Err(network_error(error));
-    }
-    Ok(response.into_stream_result(prev, last))
+) -> Rpc<AppendResult<TypeConfig>> {
+    Ok(match answer {
+        AppendAnswer::Success => Ok(last),
+        AppendAnswer::Partial(id) => Ok(id.map(Into::into)),
+        AppendAnswer::HigherVote(vote) => Err(AppendError::HigherVote(vote.into())),
+        AppendAnswer::Conflict => {
+            let impossible = "the follower reported a conflict before the first entry";
+            let log_id = prev.ok_or_else(|| network_error(io::Error::other(impossible)))?;
+            Err(AppendError::Conflict { log_id, hint: None })
+        }
+    })
 }
 
 /// The follower and the connection of a stream.
 pub(super) struct StreamConfig {
     pub context: Arc<Context>,
     pub connection: Arc<Connection>,
-    /// Identifies the stream on the connection.
-    pub stream: u64,
+    /// Identifies the stream on the connection. The next stream waits for this lock.
+    pub stream: OwnedMutexGuard<u64>,
     /// Whether the follower is notified of each new commit index at once.
     pub notify_immediately: Box<dyn Fn() -> bool + Send>,
     /// Whether the follower's entries may wait; see [`Pacing`].
@@ -84,7 +89,7 @@ enum Origin {
     Notifier,
 }
 
-type Answer = (Origin, Rpc<StreamAppendResult<TypeConfig>>);
+type Answer = (Origin, Rpc<AppendResult<TypeConfig>>);
 
 struct AppendStream<S> {
     config: StreamConfig,
@@ -113,7 +118,7 @@ struct Progress {
 pub(super) fn append<'s, S>(
     config: StreamConfig,
     input: S,
-) -> BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>
+) -> BoxStream<'s, Rpc<AppendResult<TypeConfig>>>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 's,
 {
@@ -137,7 +142,7 @@ impl<S> AppendStream<S>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin,
 {
-    async fn next_answer(&mut self) -> Option<Rpc<StreamAppendResult<TypeConfig>>> {
+    async fn next_answer(&mut self) -> Option<Rpc<AppendResult<TypeConfig>>> {
         if self.failed {
             return None;
         }
@@ -245,7 +250,7 @@ where
 
     async fn send(&mut self, origin: Origin, rpc: AppendEntriesRequest<TypeConfig>) -> Rpc<()> {
         let range = range(&rpc);
-        let stream = self.config.stream;
+        let stream = *self.config.stream;
         self.config.context.advertised_commit.raise(rpc.leader_commit);
         let fill = |out: &mut Vec<u8>| {
             out.extend_from_slice(&stream.to_be_bytes());
@@ -258,7 +263,7 @@ where
                 let body = connection.finish(answer).await.map_err(rpc_error)?;
                 let answer: AppendAnswer =
                     message::decode("answer to an append request", &body).map_err(network_error)?;
-                stream_result(answer.into(), range)
+                stream_result(answer, range)
             };
             (origin, answer.await)
         }));
@@ -293,7 +298,7 @@ async fn wait_until(time: Option<Instant>) {
 pub(super) fn failing_stream<S>(
     mut input: S,
     error: RPCError<TypeConfig>,
-) -> impl Stream<Item = Rpc<StreamAppendResult<TypeConfig>>> + Send
+) -> impl Stream<Item = Rpc<AppendResult<TypeConfig>>> + Send
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin,
 {

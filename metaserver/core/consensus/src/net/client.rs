@@ -8,21 +8,21 @@ use std::collections::HashMap;
 use std::future::Future;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
-use futures::{Stream, StreamExt};
+use futures::{FutureExt, Stream, StreamExt, TryFutureExt};
 use openraft::RaftNetworkFactory;
 use openraft::error::{ReplicationClosed, StreamingError};
 use openraft::network::{Backoff, RPCOption, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout_at};
 
 use super::Context;
 use super::append_stream::{
@@ -49,8 +49,9 @@ struct Links {
     addr: String,
     replication: Link,
     control: Link,
-    /// Number of the next append stream.
-    next_stream: AtomicU64,
+    /// Number of the last append stream, which holds the lock until it ends. Openraft lets a stopped
+    /// stream finish beside its successor, but a follower orders requests only within one stream.
+    last_stream: Arc<tokio::sync::Mutex<u64>>,
 }
 
 impl Peers {
@@ -73,7 +74,7 @@ impl Peers {
             addr: peer.raft.clone(),
             replication: link(),
             control: link(),
-            next_stream: AtomicU64::new(1),
+            last_stream: Arc::default(),
         })
     }
 
@@ -179,7 +180,7 @@ fn may_pause(machine: &dyn StateMachine) -> bool {
 impl PeerClient {
     /// Opens the control connection in a task, which goes on if the caller is cancelled.
     ///
-    /// Openraft cancels a heartbeat after one interval. On a slow link, the handshake takes longer.
+    /// A heartbeat is cancelled after one interval. On a slow link, the handshake takes longer.
     async fn connect_for_heartbeats(&mut self) {
         if self.connecting.is_empty() && self.links.control.existing_connection().is_none() {
             let links = self.links.clone();
@@ -205,7 +206,7 @@ impl PeerClient {
     async fn send_append(
         &self,
         rpc: AppendEntriesRequest<TypeConfig>,
-    ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
+    ) -> Rpc<AppendResult<TypeConfig>> {
         let mut body = Vec::with_capacity(128);
         body.extend_from_slice(&self.context.leader_contact.time().to_be_bytes());
         message::encode_append(&rpc, &mut body).map_err(network_error)?;
@@ -214,8 +215,18 @@ impl PeerClient {
         let answer: AppendAnswer =
             message::decode("answer to an append request", &call.await.map_err(rpc_error)?)
                 .map_err(network_error)?;
-        Ok(answer.into())
+        stream_result(answer, range(&rpc))
     }
+}
+
+fn deadline(option: &RPCOption) -> Instant {
+    Instant::now() + option.hard_ttl()
+}
+
+/// Cancels a request at the deadline. Openraft does not, and sends a member no further heartbeat
+/// while one is waiting.
+async fn until<T>(deadline: Instant, request: impl Future<Output = Rpc<T>>) -> Rpc<T> {
+    timeout_at(deadline, request).await.map_err(network_error)?
 }
 
 impl RaftNetworkV2<TypeConfig> for PeerClient {
@@ -224,30 +235,30 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     async fn append_entries(
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig>,
-        _option: RPCOption,
-    ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
-        self.send_append(rpc).await
+        option: RPCOption,
+    ) -> Rpc<AppendResult<TypeConfig>> {
+        until(deadline(&option), self.send_append(rpc)).await
     }
 
     /// See [`super::append_stream`]. Heartbeats are sent one by one.
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _option: RPCOption,
-    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>>>
+        option: RPCOption,
+    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<AppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
         Box::pin(async move {
             if self.heartbeats {
-                self.connect_for_heartbeats().await;
+                let deadline = deadline(&option);
+                until(deadline, self.connect_for_heartbeats().map(Ok)).await?;
                 let this = &*self;
-                let answers = input.then(move |rpc| async move {
-                    let range = range(&rpc);
-                    stream_result(this.send_append(rpc).await?, range)
-                });
+                let answers = input.then(move |rpc| until(deadline, this.send_append(rpc)));
                 return Ok(answers.boxed());
             }
+            let mut stream = self.links.last_stream.clone().lock_owned().await;
+            *stream += 1;
             let connection = match self.links.replication.connection().await {
                 Ok(connection) => connection,
                 Err(error) => return Ok(failing_stream(input, rpc_error(error)).boxed()),
@@ -256,7 +267,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             let config = StreamConfig {
                 context: self.context.clone(),
                 connection,
-                stream: self.links.next_stream.fetch_add(1, Ordering::Relaxed),
+                stream,
                 may_pause: {
                     let machine = machine.clone();
                     Box::new(move || may_pause(&*machine))
@@ -270,17 +281,17 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     async fn vote(
         &mut self,
         rpc: VoteRequest<TypeConfig>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        self.send_vote(request::VOTE, rpc).await
+        until(deadline(&option), self.send_vote(request::VOTE, rpc)).await
     }
 
     async fn pre_vote(
         &mut self,
         rpc: VoteRequest<TypeConfig>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        self.send_vote(request::PRE_VOTE, rpc).await
+        until(deadline(&option), self.send_vote(request::PRE_VOTE, rpc)).await
     }
 
     async fn full_snapshot(
@@ -306,12 +317,12 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     async fn transfer_leader(
         &mut self,
         rpc: TransferLeaderRequest<TypeConfig>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
         let body =
             message::encode("transfer", &TransferMessage::from(&rpc)).map_err(network_error)?;
         let call = self.links.control.call(request::TRANSFER, &body);
-        call.await.map_err(rpc_error)?;
+        until(deadline(&option), call.map_err(rpc_error)).await?;
         Ok(Ok(()))
     }
 

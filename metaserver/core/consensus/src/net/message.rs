@@ -4,12 +4,11 @@
 //! gains one through a new request type. A sender may use either once its volume has the format.
 
 use bytes::Bytes;
-use metafs_format::{Form, form};
+use metafs_format::{Form, form, positional};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
     VoteRequest, VoteResponse,
 };
-use openraft::raft::{StreamAppendError, StreamAppendResult};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, CodecError, LogIdCode, MembershipCode, VoteCode};
@@ -115,7 +114,7 @@ pub fn decode_append(body: Bytes) -> Decoded<AppendEntriesRequest<TypeConfig>> {
         return Err(malformed("empty or of another version"));
     };
     let (head, rest): (AppendHead, &[u8]) =
-        postcard::take_from_bytes(versionless).map_err(|e| malformed(&e.to_string()))?;
+        positional::take(versionless).map_err(|e| malformed(&e.to_string()))?;
     let entries = codec::decode_entries(body.slice_ref(rest))?;
     if entries.len() != head.entries as usize {
         return Err(malformed("wrong number of entries"));
@@ -146,34 +145,12 @@ pub enum AppendAnswer {
     HigherVote(VoteCode),
 }
 
-impl From<AppendEntriesResponse<TypeConfig>> for AppendAnswer {
-    fn from(response: AppendEntriesResponse<TypeConfig>) -> Self {
-        match response {
-            AppendEntriesResponse::Success => Self::Success,
-            AppendEntriesResponse::PartialSuccess(id) => Self::Partial(id.map(Into::into)),
-            AppendEntriesResponse::Conflict => Self::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => Self::HigherVote(vote.into()),
-        }
-    }
-}
-
-impl From<StreamAppendResult<TypeConfig>> for AppendAnswer {
-    fn from(result: StreamAppendResult<TypeConfig>) -> Self {
+impl From<AppendResult<TypeConfig>> for AppendAnswer {
+    fn from(result: AppendResult<TypeConfig>) -> Self {
         match result {
             Ok(id) => Self::Partial(id.map(Into::into)),
-            Err(StreamAppendError::Conflict(_)) => Self::Conflict,
-            Err(StreamAppendError::HigherVote(vote)) => Self::HigherVote(vote.into()),
-        }
-    }
-}
-
-impl From<AppendAnswer> for AppendEntriesResponse<TypeConfig> {
-    fn from(answer: AppendAnswer) -> Self {
-        match answer {
-            AppendAnswer::Success => Self::Success,
-            AppendAnswer::Partial(id) => Self::PartialSuccess(id.map(Into::into)),
-            AppendAnswer::Conflict => Self::Conflict,
-            AppendAnswer::HigherVote(vote) => Self::HigherVote(vote.into()),
+            Err(AppendError::Conflict { .. }) => Self::Conflict,
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(vote.into()),
         }
     }
 }
@@ -191,16 +168,20 @@ impl From<&VoteRequest<TypeConfig>> for VoteMessage {
         Self {
             vote: r.vote.into(),
             last: r.last_log_id.map(Into::into),
-            transfer: r.leadership_transfer,
+            transfer: r.leadership_transfer_from.is_some(),
         }
     }
 }
 
-impl From<VoteMessage> for VoteRequest<TypeConfig> {
-    fn from(m: VoteMessage) -> Self {
-        let mut request = Self::new(m.vote.into(), m.last.map(Into::into));
-        request.leadership_transfer = m.transfer;
-        request
+impl VoteMessage {
+    /// `own` is the receiver's vote. A message does not say which leader has ordered a transfer, so
+    /// any transfer ends openraft's lease. No read depends on that lease.
+    pub fn into_request(self, own: Vote) -> VoteRequest<TypeConfig> {
+        VoteRequest {
+            vote: self.vote.into(),
+            last_log_id: self.last.map(Into::into),
+            leadership_transfer_from: self.transfer.then_some(own),
+        }
     }
 }
 
@@ -334,7 +315,7 @@ impl From<SnapshotAnswer> for SnapshotResponse<TypeConfig> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::types::{CommandBytes, Entry};
+    use crate::types::{CommandBytes, Entry, Vote};
     use openraft::EntryPayload;
     use openraft::vote::RaftLeaderId;
     use proptest::prelude::*;

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use openraft::Snapshot;
 use openraft::raft::SnapshotResponse;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendError};
+use openraft::raft::{AppendEntriesRequest, AppendError};
 use parking_lot::Mutex;
 use tokio::io::BufReader;
 use tokio::net::{TcpListener, TcpStream};
@@ -299,7 +299,7 @@ impl Session<'_> {
             let _caller = caller;
             let mut results = std::pin::pin!(results);
             while let Some(result) = results.next().await {
-                if let Ok(Ok(_) | Err(StreamAppendError::Conflict(_))) = &result {
+                if let Ok(Ok(_) | Err(AppendError::Conflict { .. })) = &result {
                     context.leader_contact.record();
                 }
                 let Some(id) = waiting.recv().await else {
@@ -409,18 +409,21 @@ async fn handle_single(
             let time_ms = i64::from_be_bytes(*time_ms);
             let rpc = message::decode_append(body.slice(8..)).map_err(|e| text(&e))?;
             let response = raft.append_entries(rpc).await.map_err(|e| text(&e))?;
-            if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+            if !matches!(response, Err(AppendError::HigherVote(_))) {
                 context.leader_contact.record();
                 context.leader_contact.set_time(time_ms);
                 context.lost_leader.clear();
             }
-            message::encode("answer", &AppendAnswer::from(response))
+            let answer = if response.is_ok() { AppendAnswer::Success } else { response.into() };
+            message::encode("answer", &answer)
         }
         request::VOTE | request::PRE_VOTE => {
             let rpc: VoteMessage = message::decode("vote", &body).map_err(|e| text(&e))?;
+            let own = raft.with_raft_state(|state| *state.vote_ref()).await;
+            let rpc = rpc.into_request(own.map_err(|e| text(&e))?);
             let response = match kind {
-                request::VOTE => raft.vote(rpc.into()).await,
-                _ => raft.pre_vote(rpc.into()).await,
+                request::VOTE => raft.vote(rpc).await,
+                _ => raft.pre_vote(rpc).await,
             };
             message::encode("answer", &VoteAnswer::from(response.map_err(|e| text(&e))?))
         }

@@ -115,10 +115,7 @@ pub fn raft_config(timings: Timings) -> Result<Config, StartError> {
         election_timeout_min: timings.election_min_ms,
         election_timeout_max: timings.election_max_ms,
         enable_pre_vote: Some(true),
-        // After a crash a leader needs a new election. Before the crash it may have sent entries
-        // that were not yet in its own log on disk. In the same term it would reuse their log ids
-        // for other entries. Followers could not distinguish them, and the replicas would differ
-        // for ever.
+        // A former leader starts as a follower. A campaign at its start would depose its successor.
         enable_leader_restore: Some(false),
         // `maintenance.rs` triggers snapshots and purges.
         snapshot_policy: SnapshotPolicy::Never,

@@ -231,7 +231,7 @@ async fn member_that_has_confirmed_the_leader_grants_no_vote_until_its_promise_e
     leader.confirm_leadership().await.unwrap();
     let vote = Vote::new(leader.status().term + 1, leader.id());
     let mut request = VoteRequest::new(vote, leader.log.last());
-    request.leadership_transfer = true;
+    request.leadership_transfer_from = Some(Vote::new_committed(leader.status().term, leader.id()));
     assert!(follower.raft.vote(request).await.unwrap().vote_granted);
     assert!(asked.elapsed() >= VOTE_PROMISE);
 }

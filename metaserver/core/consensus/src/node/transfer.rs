@@ -117,12 +117,13 @@ impl Node {
         let stopped = |e: &dyn std::error::Error| ClusterError::Stopped(self.fatal_reason_or(e));
         // Openraft's metrics may still have the previous vote.
         let current_vote = || self.raft.with_raft_state(|state| *state.vote_ref());
-        if current_vote().await.map_err(|e| stopped(&e))?.leader_id.term > term {
+        let own = current_vote().await.map_err(|e| stopped(&e))?;
+        if own.leader_id.term > term {
             return Ok(());
         }
         let vote = Vote::new(term + 1, to);
         let mut request = VoteRequest::new(vote, self.log.last());
-        request.leadership_transfer = true;
+        request.leadership_transfer_from = Some(own);
         self.raft.vote(request).await.map_err(|e| stopped(&e))?;
         // The target may have won while the vote was saved. An election would depose it.
         if current_vote().await.map_err(|e| stopped(&e))? != vote {

@@ -20,7 +20,7 @@ use std::time::Instant;
 
 use metafs_namespace::storage_type::StorageType;
 use metafs_types::striping::Striping;
-use rand::Rng;
+use rand::RngExt;
 
 use crate::StorageReport;
 use crate::datanode::Datanode;
@@ -211,7 +211,7 @@ impl<'a> Policy<'a> {
 
     /// Returns the DataNodes for new replicas in the order of the pipeline. They may be fewer than
     /// the request wants.
-    pub fn choose(&self, rng: &mut impl Rng) -> Vec<Choice<'_>> {
+    pub fn choose(&self, rng: &mut impl RngExt) -> Vec<Choice<'_>> {
         let idle = self.attempt(Demand::Idle, &[], &[], rng);
         if idle.len() >= self.request.replicas {
             return idle;
@@ -230,7 +230,7 @@ impl<'a> Policy<'a> {
         demand: Demand,
         kept: &[Choice<'s>],
         fallbacks: &[StorageType],
-        rng: &mut impl Rng,
+        rng: &mut impl RngExt,
     ) -> Vec<Choice<'s>> {
         let (replicas, types) = (self.request.replicas, &self.request.types);
         // With one more than there are DataNodes, a single one can have either type of the policy.

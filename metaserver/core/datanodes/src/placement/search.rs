@@ -8,7 +8,7 @@
 //! the comparison matters only if nearly all are busy, or lack less than 1% of the block's size.
 
 use metafs_namespace::storage_type::StorageType;
-use rand::Rng;
+use rand::RngExt;
 
 use super::candidates::Candidates;
 use super::{Choice, Demand, Policy, roomiest};
@@ -115,7 +115,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns a random one of the best DataNodes that have room on one of two types.
-    pub fn best(&self, types: [StorageType; 2], rng: &mut impl Rng) -> Option<Choice<'a>> {
+    pub fn best(&self, types: [StorageType; 2], rng: &mut impl RngExt) -> Option<Choice<'a>> {
         let favored = self.policy.favored.keys().filter_map(|index| self.choice(*index, types));
         let favored = self.compare(favored, rng);
         if let Some(best) = favored
@@ -160,7 +160,7 @@ impl<'a> Search<'a> {
         area: Area<'_>,
         without: &[&str],
         types: [StorageType; 2],
-        rng: &mut impl Rng,
+        rng: &mut impl RngExt,
     ) -> Option<Choice<'a>> {
         let pool = self.pool(area, without, types);
         let drawn = self.draw(&pool, |own| !own.is_avoided, rng);
@@ -188,7 +188,7 @@ impl<'a> Search<'a> {
         &self,
         pool: &Pool<'_>,
         is_best: impl Fn(Preference) -> bool,
-        rng: &mut impl Rng,
+        rng: &mut impl RngExt,
     ) -> Option<Choice<'a>> {
         (0..pool.count.min(DRAWS))
             .filter_map(|_| self.choice_at(pool, rng.random_range(0..pool.count)))
@@ -207,7 +207,7 @@ impl<'a> Search<'a> {
     fn compare(
         &self,
         choices: impl Iterator<Item = Choice<'a>>,
-        rng: &mut impl Rng,
+        rng: &mut impl RngExt,
     ) -> Option<Choice<'a>> {
         choices.min_by_key(|choice| (self.preference(choice.datanode), rng.random::<u32>()))
     }

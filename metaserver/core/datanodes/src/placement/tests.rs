@@ -7,7 +7,7 @@ use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_types::{Machine, MachinesUpdate};
 use proptest::prelude::*;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::reservations::Purpose;

@@ -16,7 +16,7 @@ use crate::state::State;
 use crate::storages::Storage;
 use crate::{DatanodeInfo, Distance, Replica, ReplicaState, StorageKind, Version};
 
-type ByIndex<T> = SmallVec<[T; MAX_WIDTH as usize]>;
+type ByIndex<T> = SmallVec<T, { MAX_WIDTH as usize }>;
 
 /// Where a good replica is.
 pub struct EncodedLocation<'a> {
@@ -48,7 +48,7 @@ impl ReplicaFinder<'_> {
     pub fn healthy(&self, block: &Block, found: impl FnOnce(&[EncodedLocation<'_>])) -> bool {
         let state = self.datanodes.state.read();
         let client = state.position(self.client);
-        let mut locations = SmallVec::<[EncodedLocation<'_>; 4]>::new();
+        let mut locations = SmallVec::<EncodedLocation<'_>, 4>::new();
         for (number, replica) in state.replicas_of(block.id) {
             let Some((datanode, storage)) = state.storage(number) else { continue };
             if !self.is_healthy(datanode, &replica, block) {

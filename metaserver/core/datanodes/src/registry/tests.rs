@@ -6,7 +6,7 @@ use metafs_namespace::blocks::Block;
 use metafs_namespace::settings::{HostList, HostSettings, Service};
 use metafs_types::{MAX_DATANODE_DISKS, MAX_DATANODES};
 use proptest::prelude::*;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::state::block;

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, btree_map};
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 
-use parking_lot::RwLock;
+use parking_lot::RecursiveRwLock;
 
 use super::slot::{Packed, Slot};
 use crate::Replica;
@@ -51,22 +51,22 @@ enum Page<S> {
 #[derive(Debug, Default)]
 pub(super) struct Pages<S> {
     /// By first id, which starts a cell. A page ends where the next one starts, at the latest.
-    pages: BTreeMap<u64, RwLock<Page<S>>>,
+    pages: BTreeMap<u64, RecursiveRwLock<Page<S>>>,
     used: AtomicUsize,
     bytes: AtomicUsize,
 }
 
 /// Finds the pages of many ids. If they descend in small steps, it walks instead of searching.
 pub(super) struct Cursor<'a, S> {
-    pages: &'a BTreeMap<u64, RwLock<Page<S>>>,
+    pages: &'a BTreeMap<u64, RecursiveRwLock<Page<S>>>,
     /// The last id, its page, and the pages before that.
     id: u64,
-    page: Option<(&'a u64, &'a RwLock<Page<S>>)>,
-    earlier: btree_map::Range<'a, u64, RwLock<Page<S>>>,
+    page: Option<(&'a u64, &'a RecursiveRwLock<Page<S>>)>,
+    earlier: btree_map::Range<'a, u64, RecursiveRwLock<Page<S>>>,
 }
 
 impl<'a, S: Packed> Cursor<'a, S> {
-    fn seek(&mut self, id: u64) -> Option<(&'a u64, &'a RwLock<Page<S>>)> {
+    fn seek(&mut self, id: u64) -> Option<(&'a u64, &'a RecursiveRwLock<Page<S>>)> {
         let last = std::mem::replace(&mut self.id, id);
         if id > last || self.page.is_none_or(|(first, _)| first.saturating_sub(id) > 8 * CELL) {
             self.earlier = self.pages.range(..=id);
@@ -80,7 +80,7 @@ impl<'a, S: Packed> Cursor<'a, S> {
 
     pub fn get(&mut self, id: u64) -> S {
         let Some((first, page)) = self.seek(id) else { return S::default() };
-        let page = page.read_recursive();
+        let page = page.read();
         page.offset(*first, id).and_then(|offset| page.get(offset)).unwrap_or_default()
     }
 }
@@ -185,7 +185,7 @@ impl<S: Packed> Pages<S> {
             if scanned >= STEP {
                 return Some(first);
             }
-            let page = page.read_recursive();
+            let page = page.read();
             scanned += page.used();
             page.for_each(first, |id, slot| {
                 if id >= start {
@@ -230,7 +230,7 @@ impl<S: Packed> Pages<S> {
         };
         *self.used.get_mut() += page.used();
         *self.bytes.get_mut() += page.bytes();
-        self.pages.insert(first, RwLock::new(page));
+        self.pages.insert(first, RecursiveRwLock::new(page));
         if slots.len() < MIN_SPARSE {
             self.merge(first);
         }
@@ -296,7 +296,7 @@ impl<S: Packed> Page<S> {
             Self::Dense { slots, .. } => size_of_val::<[S]>(slots),
         };
         // Nodes of a B-tree are about half full at worst.
-        slots + 2 * size_of::<(u64, RwLock<Self>)>()
+        slots + 2 * size_of::<(u64, RecursiveRwLock<Self>)>()
     }
 
     /// `None`: the id is beyond this page.

@@ -6,7 +6,7 @@ use metafs_datanodes::ReplicaState;
 use metafs_namespace::settings::Service;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::cluster::{Cluster, SERVERS, Server};
 
@@ -74,7 +74,7 @@ pub fn client(cluster: &mut Cluster, rng: &mut StdRng) {
         _ => {
             let running = (0..DATANODES).filter(|number| !cluster.datanodes[*number].is_down);
             let count = rng.random_range(1..=4);
-            let pipeline = running.choose_multiple(rng, count);
+            let pipeline = running.sample(rng, count);
             if !pipeline.is_empty() {
                 cluster.write(replication, &pipeline, crashes);
             }

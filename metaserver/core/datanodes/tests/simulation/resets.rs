@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metafs_namespace::command::BlockOp;
 use metafs_namespace::{Format, MemoryRows, Rows};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 

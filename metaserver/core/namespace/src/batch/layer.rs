@@ -97,8 +97,8 @@ impl<R: Rows + ?Sized> Rows for Layered<'_, R> {
     }
 
     fn dentry(&self, parent: u64, name: &[u8]) -> Result<Option<Dentry>, RowsError> {
-        let mut key = SmallVec::<[u8; 128]>::from_slice(&keys::head(table::DENTRY, parent));
-        key.extend_from_slice(name);
+        let mut key = SmallVec::<u8, 128>::from(&keys::head(table::DENTRY, parent));
+        key.extend_from_slice_copy(name);
         let slot = self.layer.slots.dentries.get(&key);
         slot.map_or_else(|| self.below.dentry(parent, name), |slot| Ok(slot.now))
     }

@@ -148,7 +148,7 @@ impl Slots {
         }
         for (key, slot) in self.dentries.iter().filter(|(_, slot)| slot.changed()) {
             encoder.replace(key, (slot.before.as_ref(), slot.now.as_ref()), keys::append)?;
-            let name = EntryName::from_slice(keys::dentry_name(key));
+            let name = EntryName::from(keys::dentry_name(key));
             changes.dentries.extend(keys::dentry_parent(key).map(|id| (id, name, slot.now)));
         }
         for (key, slot) in self.raw.iter().filter(|(_, slot)| slot.changed()) {

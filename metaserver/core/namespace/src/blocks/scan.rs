@@ -2,6 +2,8 @@
 
 use std::ops::{Bound, ControlFlow};
 
+use metafs_format::positional;
+
 use crate::acl::row::StoredAcl;
 use crate::blocks::{BlockOwner, Blocks, FileBlock, StoredBlock};
 use crate::error::RowsError;
@@ -204,7 +206,7 @@ pub(crate) fn scan_while<R: Rows + ?Sized>(
 /// Decodes an inode without copying its names. The head of a form never changes.
 fn id_and_body(key: &[u8], value: &[u8]) -> Result<(u64, Body), RowsError> {
     type Head<'a> = (u64, u64, [&'a [u8]; 3], u16, i64, i64, Option<StoredAcl>, u16, Body);
-    match postcard::take_from_bytes::<Head<'_>>(keys::raw_body(key, value)?) {
+    match positional::take::<Head<'_>>(keys::raw_body(key, value)?) {
         Ok(((id, .., body), _tail)) => Ok((id, body)),
         Err(error) => Err(keys::corrupt(key, error.to_string())),
     }

@@ -44,7 +44,7 @@ pub struct Dentry {
 }
 
 /// The name of a changed directory entry. A short one needs no allocation.
-pub type EntryName = SmallVec<[u8; 23]>;
+pub type EntryName = SmallVec<u8, 23>;
 
 /// Attributes of a file or a directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -190,7 +190,7 @@ fn values_of_all_sizes_have_the_same_format() {
     for length in [0, 1, 200, 300, 507, 508, 509, 510, 511, 512, 513, 5000] {
         let text = "x".repeat(length);
         let mut expected = vec![FORMAT_VERSION];
-        expected.extend(postcard::to_stdvec(&text).unwrap());
+        expected.extend(postcard::to_vec(&text).unwrap());
         assert_eq!(encode(&text).unwrap(), expected, "{length}");
         let mut appended = vec![7];
         append(&text, &mut appended).unwrap();

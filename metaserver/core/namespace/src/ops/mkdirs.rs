@@ -161,7 +161,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
     ) -> Result<Arc<Inode>, Failure> {
         let now = self.now();
         let existing = resolved.inodes.len().min(resolved.names.len());
-        let names = SmallVec::<[&str; 2]>::from_slice(&resolved.names[existing - 1..]);
+        let names = SmallVec::<&str, 2>::from(&resolved.names[existing - 1..]);
         let mut parent = resolved.inodes[existing - 1].clone();
         let path = resolved.path;
         let mut end = path.len().saturating_sub(names.iter().map(|name| 1 + name.len()).sum());

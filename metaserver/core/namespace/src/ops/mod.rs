@@ -38,7 +38,7 @@ use crate::rows::Rows;
 use crate::settings::Settings;
 use crate::snapshots::keys::Section;
 
-pub(crate) fn ids(inodes: &[Arc<Inode>]) -> SmallVec<[u64; USUAL_DEPTH]> {
+pub(crate) fn ids(inodes: &[Arc<Inode>]) -> SmallVec<u64, USUAL_DEPTH> {
     inodes.iter().map(|inode| inode.id).collect()
 }
 

@@ -106,9 +106,9 @@ impl<R: Rows + ?Sized> Tree for Committed<'_, R> {
 pub(crate) struct ResolvedPath<'p> {
     pub path: &'p str,
     /// The components; `names[i]` is the name of `inodes[i + 1]`.
-    pub names: SmallVec<[&'p str; USUAL_DEPTH]>,
+    pub names: SmallVec<&'p str, USUAL_DEPTH>,
     /// From the root to the last existing inode. A file ends the chain.
-    pub inodes: SmallVec<[Arc<Inode>; USUAL_DEPTH]>,
+    pub inodes: SmallVec<Arc<Inode>, USUAL_DEPTH>,
 }
 
 impl<'p> ResolvedPath<'p> {
@@ -144,7 +144,7 @@ impl<'p> ResolvedPath<'p> {
     /// Returns the ids of [`ResolvedPath::ancestors`], and releases the inodes.
     ///
     /// A batch has to copy an inode before it changes it, unless nothing else refers to it.
-    pub fn into_ancestor_ids(self) -> SmallVec<[u64; USUAL_DEPTH]> {
+    pub fn into_ancestor_ids(self) -> SmallVec<u64, USUAL_DEPTH> {
         self.ancestors().iter().map(|inode| inode.id).collect()
     }
 
@@ -250,7 +250,7 @@ pub(crate) fn lookup_path<'p>(
     tree: &mut impl Tree,
     path: &'p str,
 ) -> Result<ResolvedPath<'p>, Failure> {
-    let names: SmallVec<[&str; USUAL_DEPTH]> = path::components(path).collect();
+    let names: SmallVec<&str, USUAL_DEPTH> = path::components(path).collect();
     let mut inodes = SmallVec::with_capacity(names.len() + 1);
     let Some(root) = tree.inode(ROOT)? else {
         return Err(not_formed().into());

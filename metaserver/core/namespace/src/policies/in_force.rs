@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use metafs_format::positional;
 use metafs_policies::{Index, PolicySet};
 use serde::{Deserialize, Serialize};
 
@@ -120,8 +121,8 @@ pub(super) fn decode(parts: &[Part], digest: u128) -> Result<Content, FsError> {
     if content_digest(&bytes) != digest {
         return Err(invalid("a part is missing, or belongs to another version"));
     }
-    let ((set, fallback), rest) = postcard::take_from_bytes(&bytes).map_err(invalid)?;
-    let tags = (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose();
+    let ((set, fallback), rest) = positional::take(&bytes).map_err(invalid)?;
+    let tags = (!rest.is_empty()).then(|| positional::decode(rest)).transpose();
     Ok(Content { set, fallback, tags: tags.map_err(invalid)? })
 }
 

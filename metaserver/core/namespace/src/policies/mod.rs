@@ -120,7 +120,7 @@ impl PolicyOp {
         source: PolicySource,
     ) -> Result<Vec<Self>, FsError> {
         set.check_limits().map_err(invalid)?;
-        let encoded = postcard::to_stdvec(&(set, fallback)).map_err(invalid)?;
+        let encoded = postcard::to_vec(&(set, fallback)).map_err(invalid)?;
         Ok(Self::staged(&encoded, |digest, parts| Self::Switch {
             digest,
             parts,
@@ -140,7 +140,7 @@ impl PolicyOp {
     ) -> Result<Vec<Self>, FsError> {
         let Some(tags) = tags else { return Self::replace(set, *fallback, source) };
         tags.check_limits(set).map_err(invalid)?;
-        let encoded = postcard::to_stdvec(&(set, fallback, tags)).map_err(invalid)?;
+        let encoded = postcard::to_vec(&(set, fallback, tags)).map_err(invalid)?;
         Ok(Self::staged(&encoded, |digest, parts| Self::SwitchWithTags {
             digest,
             parts,

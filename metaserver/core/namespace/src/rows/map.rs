@@ -4,7 +4,6 @@
 //! at each of these steps. See `docs/adr/0031-pending-rows.md`.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::hash::{BuildHasher as _, Hasher as _};
 use std::ops::{Bound, Range};
 use std::sync::{Mutex, PoisonError};
@@ -126,7 +125,7 @@ impl<V> RowMap<V> {
 
     /// Like [`RowMap::get_or_try_insert`], if `create` cannot fail.
     pub fn get_or_insert(&mut self, key: &[u8], create: impl FnOnce() -> V) -> &mut V {
-        let Ok(value) = self.get_or_try_insert(key, || Ok::<_, Infallible>(create()));
+        let Ok(value) = self.get_or_try_insert(key, || Ok::<_, !>(create()));
         value
     }
 

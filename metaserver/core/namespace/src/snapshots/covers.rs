@@ -17,7 +17,7 @@ use crate::keys;
 use crate::path::resolve::Tree;
 
 /// At most one for each root.
-pub(crate) type Covers = SmallVec<[Cover; 1]>;
+pub(crate) type Covers = SmallVec<Cover, 1>;
 
 /// The `until` of a root that is above the inode now.
 pub(crate) const OPEN: u32 = u32::MAX;
@@ -57,7 +57,7 @@ impl CoverFinder {
         &mut self,
         tree: &mut impl Tree,
         inode: u64,
-    ) -> Result<SmallVec<[(Cover, SnapshotRef); 1]>, RowsError> {
+    ) -> Result<SmallVec<(Cover, SnapshotRef), 1>, RowsError> {
         let mut found = SmallVec::new();
         for cover in self.covers(tree, inode)? {
             if let Some((id, horizon)) = self.newest(tree, cover)?
@@ -71,7 +71,7 @@ impl CoverFinder {
     }
 
     pub fn covers(&mut self, tree: &mut impl Tree, mut id: u64) -> Result<Covers, RowsError> {
-        let mut chain: SmallVec<[Arc<Inode>; 8]> = SmallVec::new();
+        let mut chain: SmallVec<Arc<Inode>, 8> = SmallVec::new();
         let mut covers = loop {
             if let Some(known) = self.covers.get(&id) {
                 break known.clone();

@@ -29,10 +29,10 @@ fn digest(format: Format, histories: &[Vec<Vec<u8>>]) -> u64 {
             let command: Command = metafs_format::decode(bytes).unwrap();
             assert_eq!(metafs_format::encode(&command).unwrap(), *bytes, "{command:?}");
             let reply = batch.apply(&command).unwrap().map_err(|error| error.kind);
-            digest.update(&postcard::to_stdvec(&reply).unwrap());
+            digest.update(&postcard::to_vec(&reply).unwrap());
         }
         rows.apply(batch.finish().unwrap());
-        digest.update(&postcard::to_stdvec(&rows.rows).unwrap());
+        digest.update(&postcard::to_vec(&rows.rows).unwrap());
     }
     digest.digest()
 }

@@ -46,7 +46,7 @@ pub(super) struct Group {
     pub is_complete: bool,
     pub used: UseMark,
     /// Most directories have one, and a lookup then waits for the memory once less.
-    packs: SmallVec<[(Pack, UseMark); 1]>,
+    packs: SmallVec<(Pack, UseMark), 1>,
     /// The sums of all packs.
     records: usize,
     bytes: usize,

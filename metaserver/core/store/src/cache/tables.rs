@@ -162,7 +162,7 @@ impl Cache {
     }
 
     fn update_tables(&self, changes: &Changes) {
-        let mut new_inodes = SmallVec::<[u64; 32]>::new();
+        let mut new_inodes = SmallVec::<u64, 32>::new();
         for RowChange { key, value, is_new } in changes.rows.iter() {
             if key.first() == Some(&keys::table::INODE) {
                 new_inodes.extend(keys::trailing_id(key).filter(|_| is_new));

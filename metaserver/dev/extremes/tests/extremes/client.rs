@@ -62,7 +62,7 @@ pub struct HttpClient(reqwest::Client);
 
 impl HttpClient {
     pub fn start() -> Self {
-        let builder = reqwest::Client::builder().no_proxy().tls_built_in_root_certs(false);
+        let builder = metafs_tls::http_client().no_proxy();
         Self(builder.redirect(reqwest::redirect::Policy::none()).timeout(TIMEOUT).build().unwrap())
     }
 

@@ -185,5 +185,5 @@ async fn the_routes_about_a_member_have_linear_costs_or_refuse_an_ordinary_user(
     // The server and the worker handle this signal.
     kill_process(getpid(), Signal::TERM).unwrap();
     worker.join().unwrap();
-    server.join().unwrap().unwrap();
+    assert_eq!(server.join().unwrap().unwrap(), std::process::ExitCode::SUCCESS);
 }

@@ -134,7 +134,8 @@ impl Link {
                 Ok(reply) => {
                     last_answer = Instant::now();
                     is_leaving = reply.is_leaving;
-                    for_clients = Some(self.resolve(reply.port).await).filter(|_| !is_leaving);
+                    let address = self.resolve(reply.port).await;
+                    for_clients = (!is_leaving).then_some(address);
                 }
                 Err(why) => failure = why,
             }

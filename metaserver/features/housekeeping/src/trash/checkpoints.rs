@@ -41,7 +41,8 @@ impl Schedule {
 
 /// The names for a new checkpoint. It gets the first one that is free.
 pub fn names(now_ms: i64, zone: TimeZone) -> Result<impl Iterator<Item = String>, jiff::Error> {
-    let name = Timestamp::from_millisecond(now_ms)?.to_zoned(zone).strftime(NAME).to_string();
+    let name =
+        Timestamp::from_millisecond(now_ms)?.to_zoned_datetime(zone).strftime(NAME).to_string();
     Ok([name.clone()].into_iter().chain((1..10).map(move |number| format!("{name}-{number}"))))
 }
 

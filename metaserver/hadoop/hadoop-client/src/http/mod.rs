@@ -66,8 +66,7 @@ impl Client {
 
     /// Like [`Self::new`], with further `authorities` in PEM.
     pub fn also_trusting(options: Options, authorities: &str) -> Result<Self, Error> {
-        let mut builder = reqwest::Client::builder()
-            .tls_built_in_root_certs(options.ca_file.is_none())
+        let mut builder = metafs_tls::http_client()
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT);
@@ -77,11 +76,13 @@ impl Client {
             if roots.is_empty() {
                 return Err(Error::new(file.display(), "the file contains no certificate in PEM"));
             }
-            builder = roots.into_iter().fold(builder, |b, root| b.add_root_certificate(root));
+            builder = builder.tls_certs_merge(roots);
+        } else {
+            builder = builder.tls_certs_merge(metafs_tls::public_authorities());
         }
         let further = Certificate::from_pem_bundle(authorities.as_bytes())
             .map_err(|error| Error::caused("cannot read the trusted certificates", &error))?;
-        builder = further.into_iter().fold(builder, |b, root| b.add_root_certificate(root));
+        builder = builder.tls_certs_merge(further);
         let http = builder.build().map_err(|error| Error::caused("cannot use TLS", &error))?;
         Ok(Self { http, options, sessions: Arc::default(), login: None })
     }

@@ -26,7 +26,7 @@ pub type External<'a> = BTreeMap<&'a str, Result<String, String>>;
 fn outside_comments<'a>(text: &'a str, mark: &'a str) -> impl Iterator<Item = usize> + 'a {
     let mut skipped_to = 0;
     text.match_indices(['<', '&']).filter_map(move |(at, _)| {
-        let rest = Some(&text[at..]).filter(|_| at >= skipped_to)?;
+        let rest = (at >= skipped_to).then_some(&text[at..])?;
         for (start, end) in [("<!--", "-->"), ("<![CDATA[", "]]>")] {
             if let Some(inner) = rest.strip_prefix(start) {
                 skipped_to = inner.find(end).map_or(text.len(), |length| at + start.len() + length);

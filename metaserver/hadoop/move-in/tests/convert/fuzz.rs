@@ -6,7 +6,7 @@ use metafs_fuzz::limited;
 use metafs_hdfs_storage::edits::{Next, Tail, last_txid};
 use metafs_move_in::edits::decode;
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::cluster::Cluster;
 use crate::samples::{PLAIN, Sample};

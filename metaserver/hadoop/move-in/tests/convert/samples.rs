@@ -90,7 +90,7 @@ impl Sample {
     /// Replaces the image of a copy, with a matching digest.
     pub fn write(&self, bytes: &[u8]) {
         fs::write(&self.image.path, bytes).unwrap();
-        let digest = format!("{:x} *fsimage\n", Md5::digest(bytes));
+        let digest = format!("{} *fsimage\n", hex::encode(Md5::digest(bytes)));
         fs::write(self.image.path.with_added_extension("md5"), digest).unwrap();
     }
 }

@@ -9,7 +9,7 @@ use metafs_namespace::xattr::parse_name;
 use metafs_namespace::{Mutation, keys, path};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::answers::{Answer, answer};
 use crate::cluster::{Cluster, snapshot_path};

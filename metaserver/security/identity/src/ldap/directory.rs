@@ -13,9 +13,6 @@ use std::time::Duration;
 use anyhow::{Context as _, bail, ensure};
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings};
 use tokio::time::timeout;
-use tokio_rustls::rustls::pki_types::CertificateDer;
-use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::ldap::filter::{self, DN, GID, USER};
@@ -129,7 +126,7 @@ impl Directory {
     async fn connect(&self, url: &str) -> anyhow::Result<(LdapConnAsync, Ldap)> {
         let mut settings = LdapConnSettings::new().set_starttls(self.start_tls);
         if let Some(file) = &self.ca_file {
-            let config = trusting(&read(file).await?)
+            let config = metafs_tls::client_trusting(&read(file).await?)
                 .with_context(|| format!("{} has no valid certificate in PEM", file.display()))?;
             settings = settings.set_config(Arc::new(config));
         }
@@ -216,13 +213,4 @@ async fn read(file: &Path) -> anyhow::Result<String> {
     let bytes = tokio::fs::read(file).await;
     let text = bytes.and_then(|bytes| metafs_settings_file::text::decode(&bytes));
     text.with_context(|| format!("cannot read {}", file.display()))
-}
-
-fn trusting(pem: &str) -> Option<ClientConfig> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(
-        CertificateDer::pem_slice_iter(pem.as_bytes()).map_while(Result::ok),
-    );
-    (!roots.is_empty())
-        .then(|| ClientConfig::builder().with_root_certificates(roots).with_no_client_auth())
 }

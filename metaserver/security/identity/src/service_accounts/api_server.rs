@@ -75,13 +75,11 @@ impl ApiServer {
         }
         let roots = Certificate::from_pem_bundle(pem.as_bytes()).unwrap_or_default();
         ensure!(!roots.is_empty(), "{} has no certificate in PEM", self.ca_file.display());
-        let builder = Client::builder()
-            .tls_built_in_root_certs(false)
+        let builder = metafs_tls::http_client()
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .timeout(TIMEOUT);
-        let client =
-            roots.into_iter().fold(builder, |b, root| b.add_root_certificate(root)).build()?;
+        let client = builder.tls_certs_merge(roots).build()?;
         *kept = Some((client.clone(), pem));
         Ok(client)
     }

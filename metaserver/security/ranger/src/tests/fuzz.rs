@@ -4,7 +4,7 @@ use metafs_fuzz::limited;
 use metafs_policies::{Index, Rights, User};
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
 use super::{document, items, tags, with};

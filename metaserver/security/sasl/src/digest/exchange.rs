@@ -53,9 +53,10 @@ impl Exchange {
             Protection::Authentication => format!("{method}:{uri}"),
             _ => format!("{method}:{uri}:{:032}", 0),
         });
+        let request = hex::encode(request);
         let (secret, qop) = (u128::from_be_bytes(*secret), protection.qop());
-        let all = format!("{secret:032x}:{nonce}:{NONCE_COUNT}:{client_nonce}:{qop}:{request:x}");
-        format!("{:x}", Md5::digest(all))
+        let all = format!("{secret:032x}:{nonce}:{NONCE_COUNT}:{client_nonce}:{qop}:{request}");
+        hex::encode(Md5::digest(all))
     }
 
     /// Checks the proof of the peer of `side`, and returns the layer of `side`.

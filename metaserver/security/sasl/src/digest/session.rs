@@ -6,11 +6,11 @@
 
 use std::ops::Range;
 
-use cbc::cipher::{BlockDecryptMut as _, BlockEncryptMut as _, KeyInit, KeyIvInit};
+use cbc::cipher::consts::{U8, U16};
+use cbc::cipher::{BlockModeDecrypt as _, BlockModeEncrypt as _, KeyInit, KeyIvInit};
 use des::TdesEde2;
 use hmac::{Hmac, Mac as _};
 use md5::{Digest as _, Md5};
-use rc4::consts::U16;
 use rc4::{Rc4, StreamCipher as _};
 
 use crate::error::SaslError;
@@ -69,7 +69,7 @@ impl Cipher {
 enum Encryption<Cbc> {
     None,
     TripleDes(Box<Cbc>),
-    Rc4(Box<Rc4<U16>>),
+    Rc4(Box<Rc4>),
 }
 
 /// The state for the messages that one side sends.
@@ -79,7 +79,7 @@ struct Direction<Cbc> {
     sequence: u32,
 }
 
-impl<Cbc: KeyIvInit> Direction<Cbc> {
+impl<Cbc: KeyIvInit<KeySize = U16, IvSize = U8>> Direction<Cbc> {
     fn new(secret: &Secret, sender: Side, cipher: Option<Cipher>) -> Self {
         let way = if sender == Side::Client { "client-to-server" } else { "server-to-client" };
         let derive = |source: &str, purpose: &str| -> [u8; 16] {
@@ -92,9 +92,13 @@ impl<Cbc: KeyIvInit> Direction<Cbc> {
         let sealing = derive("H(A1)", "sealing");
         let encryption = match cipher {
             None => Encryption::None,
-            Some(Cipher::Rc4) => Encryption::Rc4(Box::new(Rc4::new(&sealing.into()))),
+            Some(Cipher::Rc4) => {
+                let rc4 = Rc4::new_from_slice(&sealing).expect("RC4 takes keys of 1 to 256 bytes");
+                Encryption::Rc4(Box::new(rc4))
+            }
             Some(Cipher::TripleDes) => {
-                let cbc = Cbc::new(des_keys(sealing)[..].into(), sealing[8..].into());
+                let iv: [u8; BLOCK_LEN] = std::array::from_fn(|index| sealing[BLOCK_LEN + index]);
+                let cbc = Cbc::new(&des_keys(sealing).into(), &iv.into());
                 Encryption::TripleDes(Box::new(cbc))
             }
         };
@@ -141,7 +145,7 @@ impl Session for DigestSession {
             Encryption::Rc4(rc4) => rc4.apply_keystream(&mut out),
             Encryption::TripleDes(cbc) => {
                 for block in out.as_chunks_mut::<BLOCK_LEN>().0 {
-                    cbc.encrypt_block_mut(block.into());
+                    cbc.encrypt_block(block.into());
                 }
             }
         }
@@ -167,7 +171,7 @@ impl Session for DigestSession {
                     return Err(SaslError::Altered);
                 };
                 for block in blocks {
-                    cbc.decrypt_block_mut(block.into());
+                    cbc.decrypt_block(block.into());
                 }
                 length_without_padding(&body[..end])
             }

@@ -403,7 +403,7 @@ where
         }
         // The responses of new calls would pile up in memory. Calls in progress must go on, because
         // they may hold room that the user's other connections wait for.
-        let start = Some(self.start).filter(|_| !self.is_blocked());
+        let start = (!self.is_blocked()).then_some(self.start);
         let mut has_run = false;
         for index in 0..LANES.len() {
             if let Some(mut queue) = self.queues[index].take() {

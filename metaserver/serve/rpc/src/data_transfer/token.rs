@@ -7,7 +7,7 @@
 //! an open cluster a reader keeps its access, as it does on DataNodes.
 
 use bytes::Buf as _;
-use hmac::{Hmac, Mac as _};
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use metafs_frontend::Security;
 use metafs_namespace::command::content_digest;
 use metafs_namespace::snapshots::{FileRef, SnapshotRef};

@@ -258,8 +258,6 @@ fn event_of(info: &ReceivedDeletedBlockInfoProto) -> (Replica, ReplicaEvent) {
 
 #[cfg(test)]
 mod tests {
-    use prost::Message as _;
-
     use super::*;
     use crate::proto::hdfs::BlockProto;
     use crate::proto::hdfs::datanode::StorageReceivedDeletedBlocksProto;

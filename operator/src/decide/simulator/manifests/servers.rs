@@ -7,7 +7,7 @@ use metafs_admin_api::{
     BackupStatus, BlockBackupStatus, DrainState, Format, RecoveryState, UploadPhase,
 };
 use metafs_namespace::settings::{Settings, TablestoreMode};
-use rand::Rng as _;
+use rand::RngExt as _;
 
 use super::World;
 use crate::decide::simulator::Simulator;

@@ -118,7 +118,7 @@ impl NameNode {
             progress.set(format!("downloading the image: {}{total}", human::size(done)));
         }
         file.flush().await.with_context(no_room)?;
-        let found = format!("{:x}", digest.finalize());
+        let found = hex::encode(digest.finalize());
         ensure!(
             found == expected,
             "{url}: the image is damaged: its MD5 digest is {found}, but the NameNode has recorded \

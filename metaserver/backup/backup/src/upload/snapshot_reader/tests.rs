@@ -68,8 +68,9 @@ impl Snapshot for Replica {
         if after < self.truncated_to {
             return Ok(ChangeLogCoverage::Truncated);
         }
-        for index in after as usize + 1..=self.applied.get() {
-            for key in &self.changed_keys[index] {
+        let applied = &self.changed_keys[..=self.applied.get()];
+        for (index, keys) in applied.iter().enumerate().skip(after as usize + 1) {
+            for key in keys {
                 if visit(index as u64, key).is_break() {
                     return Ok(ChangeLogCoverage::Complete);
                 }

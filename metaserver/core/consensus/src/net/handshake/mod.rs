@@ -25,8 +25,8 @@
 use std::io;
 
 use metafs_cluster_key::{KeyError, Purpose, Secret, same_mac};
-use metafs_format::{Format, FormatRange};
-use rand::RngCore;
+use metafs_format::{Format, FormatRange, positional};
+use rand::Rng;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
@@ -160,7 +160,7 @@ struct Transcript {
 impl Transcript {
     /// `side`: `client` or `server`.
     fn mac(&self, side: &[u8], last: Option<LogIdCode>) -> Result<Vec<u8>, HandshakeError> {
-        let last = postcard::to_stdvec(&last).map_err(|_| UNENCODABLE)?;
+        let last = postcard::to_vec(&last).map_err(|_| UNENCODABLE)?;
         Ok(self.secret.mac(&[side, &self.hello, &self.challenge, &last]).to_vec())
     }
 
@@ -251,7 +251,7 @@ where
 
 /// Decodes the body of REJECTED.
 pub fn decode_rejection(body: &[u8]) -> io::Result<Rejection> {
-    postcard::from_bytes(body).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))
+    positional::decode(body).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))
 }
 
 /// Performs the handshake as a server. Returns the node id of the client.
@@ -375,7 +375,7 @@ where
     S: AsyncWrite + Unpin,
     T: Serialize,
 {
-    let body = postcard::to_stdvec(message).map_err(|_| UNENCODABLE)?;
+    let body = postcard::to_vec(message).map_err(|_| UNENCODABLE)?;
     stream.write_all(&frame::encode(0, kind, &body)?).await?;
     stream.flush().await?;
     Ok(body)
@@ -388,14 +388,14 @@ async fn receive<S: AsyncRead + Unpin>(stream: &mut S) -> Result<frame::Frame, H
 
 fn expect<T: DeserializeOwned>(frame: &frame::Frame, kind: u8) -> Result<T, HandshakeError> {
     if frame.kind == REJECTED
-        && let Ok(rejection) = postcard::from_bytes(&frame.body)
+        && let Ok(rejection) = positional::decode(&frame.body)
     {
         return Err(HandshakeError::RejectedByPeer(rejection));
     }
     if frame.kind != kind {
         return Err(HandshakeError::Malformed("unexpected message"));
     }
-    postcard::from_bytes(&frame.body).map_err(|_| HandshakeError::Malformed("damaged message"))
+    positional::decode(&frame.body).map_err(|_| HandshakeError::Malformed("damaged message"))
 }
 
 #[cfg(test)]

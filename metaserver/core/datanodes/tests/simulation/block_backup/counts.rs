@@ -6,7 +6,7 @@ use std::time::Duration;
 use metafs_datanodes::Datanodes;
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_types::block_jobs::{Job, JobResult};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::store::{Name, Store};

@@ -4,7 +4,7 @@ use metafs_namespace::settings::BackupMode;
 use metafs_namespace::storage_policy::StoragePolicy;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::site::{Role, Site, configure};
 use super::striped_clients::is_group;
@@ -135,7 +135,7 @@ fn client(site: &mut Site, rng: &mut StdRng) -> Option<u64> {
         }
         _ => {
             let running = (0..DATANODES).filter(|number| !site.cluster.datanodes[*number].is_down);
-            let pipeline = running.choose_multiple(rng, replication.into());
+            let pipeline = running.sample(rng, replication.into());
             if ids.len() < MAX_BLOCKS && !pipeline.is_empty() {
                 site.cluster.write(replication, &pipeline, rng.random_bool(0.1));
             }

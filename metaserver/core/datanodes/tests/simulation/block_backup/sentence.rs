@@ -8,7 +8,7 @@ use metafs_namespace::block_backup::ExceptionCause::{Unmeasured, Unreadable};
 use metafs_namespace::block_backup::{Exceptions, Lookup};
 use metafs_namespace::{MemoryRows, View};
 use rand::rngs::StdRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::rounds::INTERVAL_MS;
 use super::site::Role;

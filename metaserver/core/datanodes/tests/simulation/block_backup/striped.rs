@@ -8,7 +8,7 @@ use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Mutation, Op, Settings};
 use metafs_types::block_jobs::JobResult;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::points::{begin_point, state};
 use super::store::Store;

@@ -9,7 +9,7 @@ use metafs_datanodes::ReplicaState::{BeingWritten, Finalized};
 use metafs_namespace::Mutation;
 use metafs_namespace::blocks::Block;
 use metafs_types::striping::GroupId;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 

@@ -9,7 +9,7 @@ use metafs_backup::BlockObjects;
 use metafs_backup::status::Moment;
 use metafs_namespace::MemoryRows;
 use metafs_namespace::settings::BackupMode;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::garbage::Request;

@@ -12,7 +12,7 @@ use metafs_namespace::command::{BlockOp, RenameMode};
 use metafs_namespace::snapshots::SnapshotOp;
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{MemoryRows, Mutation, Op, Settings, View};
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
@@ -164,7 +164,7 @@ impl Site {
     pub fn create(&mut self, rng: &mut StdRng) -> Option<String> {
         let replication: u16 = rng.random_range(1..=3);
         let running = (0..DATANODES).filter(|number| !self.cluster.datanodes[*number].is_down);
-        let pipeline = running.choose_multiple(rng, replication.into());
+        let pipeline = running.sample(rng, replication.into());
         if pipeline.is_empty() {
             return None;
         }

@@ -100,7 +100,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         id: u64,
     ) -> Result<impl Iterator<Item = (Cover, SnapshotRef)> + use<R>, RowsError> {
         if let Some((_, covers)) = self.other_covers.filter(|(inode, _)| *inode == id) {
-            return Ok(SmallVec::from_slice(covers).into_iter());
+            return Ok(SmallVec::from(covers).into_iter());
         }
         let before = &mut Before { now: &mut *self.batch, journal: self.journal };
         let is_old = id < self.counters.horizon;
@@ -116,7 +116,7 @@ impl<'a, R: Rows + ?Sized> Saver<'_, 'a, R> {
         &mut self,
         id: u64,
         row: &[u8],
-    ) -> Result<SmallVec<[(Cover, SnapshotRef); 1]>, RowsError> {
+    ) -> Result<SmallVec<(Cover, SnapshotRef), 1>, RowsError> {
         let mut keepers = SmallVec::new();
         for (cover, newest) in self.covers(id)? {
             if let Some(at) =

@@ -17,7 +17,7 @@ use metafs_namespace::zones::FileKey;
 use metafs_namespace::{Format, FsError, Mutation, Op, Rows, Settings, path, read_state};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::{TARGET, serving};
 use crate::cluster::Cluster;

@@ -7,7 +7,6 @@
 mod probe;
 mod schedule;
 
-use std::convert::Infallible;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -86,7 +85,7 @@ impl SilenceDetector {
     }
 
     /// Keeps `route` up to date.
-    async fn measure(&self, leader: &Leader, route: &Mutex<Option<Route>>) -> Infallible {
+    async fn measure(&self, leader: &Leader, route: &Mutex<Option<Route>>) -> ! {
         // Long enough for any network on which Raft works.
         let round = Round::new(self.timings, self.timings.election_max() / 2);
         loop {
@@ -110,7 +109,7 @@ impl SilenceDetector {
     }
 
     /// Probes the leader whenever it is overdue, and records whether it is silent.
-    async fn watch(&self, leader: &Leader, route: &Mutex<Option<Route>>) -> Infallible {
+    async fn watch(&self, leader: &Leader, route: &Mutex<Option<Route>>) -> ! {
         let Context { leader_contact, lost_leader, .. } = &*self.context;
         let mut answered_at: Option<Instant> = None;
         loop {
