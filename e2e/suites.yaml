@@ -24,9 +24,9 @@ suites:
     needs: [root]
     run: >-
       packages_build;
-      apt_install krb5-kdc krb5-admin-server krb5-user slapd ldap-utils strace python3-venv
+      apt_install krb5-kdc krb5-admin-server krb5-user slapd ldap-utils strace
   - name: jdk
-    about: JDK 17 and Maven
+    about: JDK 25 and Maven
     lane: tools
     optional: true
     run: packages_java

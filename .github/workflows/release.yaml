@@ -82,10 +82,10 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 180
     # The programs need the C library of this image or a newer one, and the runner's is newer.
-    container: rust:1.95-bookworm
+    container: rust:1.100.1-bookworm
     env:
       # The toolchain of the image. Otherwise rust-toolchain.toml installs the newest one.
-      RUSTUP_TOOLCHAIN: 1.95.0
+      RUSTUP_TOOLCHAIN: 1.100.1
     steps:
       - uses: actions/checkout@v6
       - uses: azure/setup-helm@v4

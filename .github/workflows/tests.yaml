@@ -20,7 +20,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100.1-bookworm
       # Some tests disconnect networks and mount file systems.
       # --init reaps the daemons that the tests stop.
       options: --privileged --init
@@ -28,7 +28,7 @@ jobs:
         - /usr/local/lib/android:/unused/android
     env:
       # The toolchain of the image. Otherwise rust-toolchain.toml installs the newest one.
-      RUSTUP_TOOLCHAIN: 1.95.0
+      RUSTUP_TOOLCHAIN: 1.100.1
       # The image sets no locale. Java would then use ASCII for names of files and for arguments.
       LANG: C.UTF-8
     defaults:
@@ -44,8 +44,17 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version: stable
+          go-version: '1.27'
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: '25'
+      - uses: actions/setup-node@v6
+        with:
+          node-version: '26'
+      # Its version is that of .python-version.
+      - uses: actions/setup-python@v6
       - name: Restore RocksDB and tools
         uses: actions/cache@v5
         with:
@@ -77,6 +86,10 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: '25'
       # For the API server.
       - uses: mamba-org/setup-micromamba@v2
       - run: rustup update stable && e2e/test --local --seed "$RANDOM"

@@ -4,7 +4,8 @@
 # The quick compiler needs far less CPU time in short runs. A suite may add options.
 JAVA_OPTIONS=(-Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.net.preferIPv4Stack=true
   -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -Djava.io.tmpdir="$WORK"
-  -XX:+UseTransparentHugePages)
+  -XX:+UseTransparentHugePages --sun-misc-unsafe-memory-access=allow
+  --enable-native-access=ALL-UNNAMED)
 # Timeout of all test classes together, in seconds.
 JUNIT_LIMIT=1200
 if [[ -n ${METAFS_FULL:-} ]]; then JUNIT_LIMIT=3600; fi
@@ -22,14 +23,14 @@ use_jars() {
 compile_java() {
   local sources digest classes
   mapfile -t sources < <(find "$@" -name '*.java' | sort)
-  digest=$(cat "${sources[@]}" - <<<"${CLASSPATH#*/conf:}" | sha256sum)
+  digest=$(cat "${sources[@]}" - <<<"$JAVA_VERSION ${CLASSPATH#*/conf:}" | sha256sum)
   classes=$CACHE/classes/${digest:0:16}
   mkdir -p "$CACHE/classes"
   (
     flock 8
     if [[ -d $classes ]]; then exit 0; fi
     rm -rf "$classes.new"
-    javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC --release 17 -encoding UTF-8 -proc:none \
+    javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC --release "$JAVA_VERSION" -proc:none \
       -d "$classes.new" "${sources[@]}"
     mv "$classes.new" "$classes"
   ) 8>"$CACHE/classes/lock"

@@ -63,55 +63,55 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- JUnit 4 and 5 with their launcher, and the libraries that Hadoop's tests use. -->
+    <!-- JUnit 4 and 6 with their launcher, and the libraries that Hadoop's tests use. -->
     <profile>
       <id>junit</id>
       <dependencies>
         <dependency>
           <groupId>org.junit.platform</groupId>
           <artifactId>junit-platform-console-standalone</artifactId>
-          <version>1.13.4</version>
+          <version>6.1.3</version>
         </dependency>
         <dependency>
           <groupId>org.assertj</groupId>
           <artifactId>assertj-core</artifactId>
-          <version>3.12.2</version>
+          <version>3.27.7</version>
         </dependency>
         <dependency>
           <groupId>org.mockito</groupId>
           <artifactId>mockito-core</artifactId>
-          <version>5.14.2</version>
+          <version>5.24.0</version>
         </dependency>
       </dependencies>
     </profile>
-    <!-- The libraries for which the tests of HDFS were compiled, and an editor of byte code. -->
+    <!-- The libraries of the tests of HDFS, and an editor of byte code. -->
     <profile>
       <id>hdfs-suite</id>
       <dependencies>
         <dependency>
           <groupId>org.junit.platform</groupId>
           <artifactId>junit-platform-console-standalone</artifactId>
-          <version>1.13.4</version>
+          <version>6.1.3</version>
         </dependency>
         <dependency>
           <groupId>org.assertj</groupId>
           <artifactId>assertj-core</artifactId>
-          <version>3.12.2</version>
+          <version>3.27.7</version>
         </dependency>
         <dependency>
           <groupId>org.mockito</groupId>
           <artifactId>mockito-core</artifactId>
-          <version>4.11.0</version>
+          <version>5.24.0</version>
         </dependency>
         <dependency>
           <groupId>org.codehaus.jettison</groupId>
           <artifactId>jettison</artifactId>
-          <version>1.5.4</version>
+          <version>1.5.7</version>
         </dependency>
         <dependency>
           <groupId>org.javassist</groupId>
           <artifactId>javassist</artifactId>
-          <version>3.30.2-GA</version>
+          <version>3.33.0-GA</version>
         </dependency>
         <dependency>
           <groupId>org.apache.kerby</groupId>
@@ -220,7 +220,7 @@
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-mapreduce-examples</artifactId>
-          <version>3.3.6</version>
+          <version>3.4.3</version>
         </dependency>
       </dependencies>
     </profile>
@@ -231,7 +231,7 @@
         <dependency>
           <groupId>org.apache.iceberg</groupId>
           <artifactId>iceberg-core</artifactId>
-          <version>1.9.2</version>
+          <version>1.12.0</version>
         </dependency>
       </dependencies>
     </profile>
@@ -242,12 +242,12 @@
         <dependency>
           <groupId>org.apache.flink</groupId>
           <artifactId>flink-core</artifactId>
-          <version>1.20.1</version>
+          <version>2.3.0</version>
         </dependency>
         <dependency>
           <groupId>org.apache.flink</groupId>
           <artifactId>flink-hadoop-fs</artifactId>
-          <version>1.20.1</version>
+          <version>2.3.0</version>
         </dependency>
       </dependencies>
     </profile>
@@ -258,7 +258,7 @@
         <dependency>
           <groupId>org.apache.ranger</groupId>
           <artifactId>ranger-plugins-common</artifactId>
-          <version>2.8.0</version>
+          <version>2.9.0</version>
           <exclusions>
             <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
           </exclusions>
@@ -266,7 +266,7 @@
         <dependency>
           <groupId>org.apache.ranger</groupId>
           <artifactId>ranger-audit-core</artifactId>
-          <version>2.8.0</version>
+          <version>2.9.0</version>
           <exclusions>
             <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
           </exclusions>
@@ -274,7 +274,7 @@
         <dependency>
           <groupId>org.apache.ranger</groupId>
           <artifactId>ranger-authz-api</artifactId>
-          <version>2.8.0</version>
+          <version>2.9.0</version>
           <exclusions>
             <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
           </exclusions>
@@ -282,7 +282,7 @@
         <dependency>
           <groupId>org.apache.ranger</groupId>
           <artifactId>ugsync-util</artifactId>
-          <version>2.8.0</version>
+          <version>2.9.0</version>
           <exclusions>
             <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
           </exclusions>
@@ -301,7 +301,7 @@
         <dependency>
           <groupId>org.apache.ranger</groupId>
           <artifactId>ranger-plugin-classloader</artifactId>
-          <version>2.8.0</version>
+          <version>2.9.0</version>
           <exclusions>
             <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
           </exclusions>
@@ -309,7 +309,7 @@
         <dependency>
           <groupId>org.openjdk.nashorn</groupId>
           <artifactId>nashorn-core</artifactId>
-          <version>15.4</version>
+          <version>15.7</version>
         </dependency>
       </dependencies>
     </profile>
@@ -401,27 +401,27 @@
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-common</artifactId>
-          <version>3.4.1</version>
+          <version>3.4.3</version>
         </dependency>
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-hdfs</artifactId>
-          <version>3.4.1</version>
+          <version>3.4.3</version>
         </dependency>
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-hdfs-client</artifactId>
-          <version>3.4.1</version>
+          <version>3.4.3</version>
         </dependency>
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-hdfs-rbf</artifactId>
-          <version>3.4.1</version>
+          <version>3.4.3</version>
         </dependency>
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-federation-balance</artifactId>
-          <version>3.4.1</version>
+          <version>3.4.2</version>
         </dependency>
         <!-- Maven would choose Avro's version, which is too old for jackson-databind. -->
         <dependency>
@@ -431,19 +431,19 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- The key server, with the Hadoop that it was built for. -->
+    <!-- The key server. -->
     <profile>
       <id>kms</id>
       <dependencies>
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-common</artifactId>
-          <version>3.4.2</version>
+          <version>${hadoop.version}</version>
         </dependency>
         <dependency>
           <groupId>org.apache.hadoop</groupId>
           <artifactId>hadoop-kms</artifactId>
-          <version>3.4.2</version>
+          <version>${hadoop.version}</version>
         </dependency>
       </dependencies>
     </profile>

@@ -2,20 +2,13 @@
 # Sourced after images.sh.
 # shellcheck shell=bash
 
-HADOOP_DIR=$CACHE/hadoop-tools-$HADOOP_VERSION
+HADOOP_DIR=$CACHE/hadoop-tools-$HADOOP_VERSION-java-$JAVA_VERSION
 HADOOP_ARCHIVE=$IMAGES/hadoop-tools-$HADOOP_VERSION.tar
 # The modules that the client loads, such as the login module that asks for the user's name.
-JAVA_MODULES=java.se,jdk.unsupported,jdk.security.auth,jdk.crypto.ec,jdk.naming.dns,jdk.zipfs
+JAVA_MODULES=java.se,jdk.unsupported,jdk.security.auth,jdk.naming.dns,jdk.zipfs
 # Java's configuration names all these security providers. Java searches all jars for a missing
 # one, which nearly doubles the start time.
 JAVA_MODULES+=,java.smartcardio,jdk.security.jgss,jdk.crypto.cryptoki
-
-packages_java() {
-  if ! has_jdk && has_apt; then apt_install default-jdk-headless maven; fi
-  has_jdk || die "please install JDK 17 or newer, and Maven"
-  need_tools mvn=maven
-}
-has_jdk() { [[ $(javac -version 2>&1) =~ javac\ ([0-9]+) ]] && ((BASH_REMATCH[1] >= 17)); }
 
 java_home() {
   local program
@@ -37,7 +30,6 @@ fetch_hadoop_jars() {
 make_java_runtime() {
   local list=$HADOOP_DIR/java/modules
   [[ -f $list && $(<"$list") == "$JAVA_MODULES" ]] && return 0
-  [[ -d $(java_home)/jmods ]] || apt_install openjdk-17-jdk-headless
   rm -rf "$HADOOP_DIR/java.new"
   jlink --add-modules "$JAVA_MODULES" --strip-java-debug-attributes --no-man-pages \
     --no-header-files --output "$HADOOP_DIR/java.new"
