@@ -50,6 +50,9 @@ jobs:
         with:
           distribution: temurin
           java-version: '25'
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: actions/setup-node@v6
         with:
           node-version: '26'
@@ -90,6 +93,9 @@ jobs:
         with:
           distribution: temurin
           java-version: '25'
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       # For the API server.
       - uses: mamba-org/setup-micromamba@v2
       - run: rustup update stable && e2e/test --local --seed "$RANDOM"

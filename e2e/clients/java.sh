@@ -4,7 +4,7 @@
 # The quick compiler needs far less CPU time in short runs. A suite may add options.
 JAVA_OPTIONS=(-Xmx1g -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.net.preferIPv4Stack=true
   -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote -Djava.io.tmpdir="$WORK"
-  -XX:+UseTransparentHugePages --sun-misc-unsafe-memory-access=allow
+  -XX:+UseTransparentHugePages -Dsun.misc.unsafe.memory.access=allow
   --enable-native-access=ALL-UNNAMED)
 # Timeout of all test classes together, in seconds.
 JUNIT_LIMIT=1200
@@ -16,6 +16,13 @@ use_jars() {
   packages_java
   export CLASSPATH=$WORK/classes:$E2E/clients/conf
   for profile in "$@"; do CLASSPATH+=":$("$E2E/clients/jars" "$profile")/*"; done
+}
+
+# use_hbase_server: tells HBaseRows.java with what it starts HBase.
+use_hbase_server() {
+  HBASE_JAVA=$(old_java)
+  HBASE_JARS=$("$E2E/clients/jars" hbase)
+  export HBASE_JAVA HBASE_JARS
 }
 
 # compile_java PATH...: compiles all Java files there, unless the cache has the same ones compiled

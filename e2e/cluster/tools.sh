@@ -82,14 +82,14 @@ need_node() {
 packages_java() {
   need_version JDK "$JAVA_VERSION" "$(javac -version 2>/dev/null | cut -d ' ' -f 2)" \
     https://adoptium.net/installation
-  need_tools mvn=maven
+  need_version Maven "$MAVEN_VERSION" "$(mvn --batch-mode --quiet --version 2>/dev/null)" \
+    https://maven.apache.org/install.html
 }
 
-# use_java_17: for Hadoop before 3.4.3, which needs the security manager that Java 24 has removed.
-use_java_17() {
-  apt_install openjdk-17-jre-headless
-  JAVA_HOME=/usr/lib/jvm/java-17-openjdk-$(dpkg --print-architecture)
-  export JAVA_HOME PATH=$JAVA_HOME/bin:$PATH
+# old_java: prints a program java for Hadoop before 3.4.3, which fails on Java 24 and newer.
+old_java() {
+  apt_install openjdk-17-jre-headless >&2
+  echo "/usr/lib/jvm/java-17-openjdk-$(dpkg --print-architecture)/bin/java"
 }
 
 # need_tools TOOL=PACKAGE...: installs Debian's package for each missing tool, or names them all.

@@ -38,9 +38,9 @@ start_hadoop_clients() {
   start_java clients Clients
 }
 
-# HBase's log writer works only with the version of Hadoop's client that HBase brings.
 start_hbase() {
-  use_jars hbase junit
+  use_jars hadoop hbase junit
+  use_hbase_server
   start_java hbase HBase "hdfs://$NAME/hbase" 250
 }
 

@@ -56,8 +56,7 @@ public final class HBase {
 
   private static void start() throws Exception {
     ProcessBuilder command = new ProcessBuilder("java", HMaster.class.getName(), "start");
-    command.command().addAll(1, HBaseRows.JAVA_OPTIONS);
-    command.environment().put("CLASSPATH", ".:" + System.getProperty("java.class.path"));
+    HBaseRows.adaptToServer(command);
     command.redirectErrorStream(true).redirectOutput(Redirect.appendTo(new File("hmaster.log")));
     master = command.start();
   }

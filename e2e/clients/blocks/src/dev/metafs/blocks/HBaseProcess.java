@@ -62,10 +62,7 @@ final class HBaseProcess {
   void start() throws IOException {
     processes.write("hbase-site.xml", site);
     ProcessBuilder command = processes.java(HMaster.class, "start");
-    // HBase's log writer works only with the version of Hadoop's client that HBase brings.
-    String confs = ".:" + System.getProperty("blocks.e2e") + "/clients/conf:";
-    command.environment().put("CLASSPATH", confs + System.getProperty("blocks.hbase"));
-    command.command().addAll(1, HBaseRows.JAVA_OPTIONS);
+    HBaseRows.adaptToServer(command);
     processes.startDaemon("hbase", command);
   }
 

@@ -12,6 +12,7 @@ import java.util.NavigableMap;
 import java.util.Random;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Future;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.hbase.TableName;
@@ -26,7 +27,7 @@ import org.apache.hadoop.hbase.util.Bytes;
 /** Writes numbered rows to a standalone HBase, and checks that none is lost. */
 public final class HBaseRows {
   /** What HBase's start script opens for Java 17. */
-  public static final List<String> JAVA_OPTIONS =
+  private static final List<String> JAVA_OPTIONS =
       Stream.of("java.nio", "sun.nio.ch", "java.lang", "java.lang.reflect", "jdk.internal.misc")
           .map(name -> "--add-opens=java.base/" + name + "=ALL-UNNAMED")
           .toList();
@@ -46,6 +47,20 @@ public final class HBaseRows {
   private long measuredUntil;
 
   private volatile boolean isOver;
+
+  /**
+   * Makes a command for Java fit to run HBase. Its log writer works only with the version of
+   * Hadoop's client that HBase brings, and that needs an older Java.
+   */
+  public static void adaptToServer(ProcessBuilder command) {
+    String confs =
+        Stream.of(System.getProperty("java.class.path").split(":"))
+            .filter(entry -> new File(entry).isDirectory())
+            .collect(Collectors.joining(":", ".:", ":"));
+    command.command().set(0, System.getenv("HBASE_JAVA"));
+    command.command().addAll(1, JAVA_OPTIONS);
+    command.environment().put("CLASSPATH", confs + System.getenv("HBASE_JARS") + "/*");
+  }
 
   /** Returns the contents of hbase-site.xml. */
   public static Configuration site(String root, File localDirectory) {
