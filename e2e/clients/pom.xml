@@ -75,7 +75,8 @@
         <dependency>
           <groupId>org.assertj</groupId>
           <artifactId>assertj-core</artifactId>
-          <version>3.27.7</version>
+          <!-- Hadoop's compiled tests call methods that later versions have changed. -->
+          <version>3.12.2</version>
         </dependency>
         <dependency>
           <groupId>org.mockito</groupId>
@@ -96,7 +97,8 @@
         <dependency>
           <groupId>org.assertj</groupId>
           <artifactId>assertj-core</artifactId>
-          <version>3.27.7</version>
+          <!-- Hadoop's compiled tests call methods that later versions have changed. -->
+          <version>3.12.2</version>
         </dependency>
         <dependency>
           <groupId>org.mockito</groupId>
@@ -251,10 +253,48 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- Ranger's policy engine, after the jars of the profile hadoop. -->
+    <!-- Ranger's policy engine and its plugin for a NameNode, after the jars of the profile hadoop. -->
     <profile>
-      <id>ranger-engine</id>
+      <id>ranger</id>
       <dependencies>
+        <dependency>
+          <groupId>org.apache.ranger</groupId>
+          <artifactId>ranger-hdfs-plugin</artifactId>
+          <version>2.9.0</version>
+          <exclusions>
+            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.ranger</groupId>
+          <artifactId>ranger-plugins-cred</artifactId>
+          <version>2.9.0</version>
+          <exclusions>
+            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+          </exclusions>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.ranger</groupId>
+          <artifactId>ranger-common-utils</artifactId>
+          <version>2.9.0</version>
+          <exclusions>
+            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+          </exclusions>
+        </dependency>
+        <!-- The version of Hadoop's Jackson. -->
+        <dependency>
+          <groupId>com.fasterxml.jackson.jaxrs</groupId>
+          <artifactId>jackson-jaxrs-json-provider</artifactId>
+          <version>2.18.6</version>
+        </dependency>
+        <dependency>
+          <groupId>com.sun.jersey</groupId>
+          <artifactId>jersey-bundle</artifactId>
+          <version>1.19.4</version>
+          <exclusions>
+            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+          </exclusions>
+        </dependency>
         <dependency>
           <groupId>org.apache.ranger</groupId>
           <artifactId>ranger-plugins-common</artifactId>
@@ -313,84 +353,18 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- The only published version of Ranger's admin server. The WAR contains its jars. -->
+    <!-- Ranger's admin server. The WAR contains its jars. -->
     <profile>
       <id>ranger-admin</id>
       <dependencies>
         <dependency>
           <groupId>org.apache.ranger</groupId>
           <artifactId>security-admin-web</artifactId>
-          <version>2.7.0</version>
+          <version>2.9.0</version>
           <type>war</type>
           <exclusions>
             <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
           </exclusions>
-        </dependency>
-      </dependencies>
-    </profile>
-    <!-- The last published plugin for a NameNode, after the jars of the profile hadoop. -->
-    <profile>
-      <id>ranger-plugin</id>
-      <dependencies>
-        <dependency>
-          <groupId>org.apache.ranger</groupId>
-          <artifactId>ranger-hdfs-plugin</artifactId>
-          <version>1.2.0</version>
-          <exclusions>
-            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>org.apache.ranger</groupId>
-          <artifactId>ranger-plugins-common</artifactId>
-          <version>1.2.0</version>
-          <exclusions>
-            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>org.apache.ranger</groupId>
-          <artifactId>ranger-plugins-audit</artifactId>
-          <version>1.2.0</version>
-          <exclusions>
-            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>org.apache.ranger</groupId>
-          <artifactId>ranger-plugins-cred</artifactId>
-          <version>1.2.0</version>
-          <exclusions>
-            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>com.sun.jersey</groupId>
-          <artifactId>jersey-bundle</artifactId>
-          <version>1.19.3</version>
-          <exclusions>
-            <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
-          </exclusions>
-        </dependency>
-        <dependency>
-          <groupId>org.codehaus.jackson</groupId>
-          <artifactId>jackson-jaxrs</artifactId>
-          <version>1.9.13</version>
-        </dependency>
-        <dependency>
-          <groupId>org.codehaus.jackson</groupId>
-          <artifactId>jackson-xc</artifactId>
-          <version>1.9.13</version>
-        </dependency>
-        <dependency>
-          <groupId>commons-lang</groupId>
-          <artifactId>commons-lang</artifactId>
-          <version>2.6</version>
-        </dependency>
-        <dependency>
-          <groupId>commons-collections</groupId>
-          <artifactId>commons-collections</artifactId>
-          <version>3.2.2</version>
         </dependency>
       </dependencies>
     </profile>

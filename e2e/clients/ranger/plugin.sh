@@ -10,7 +10,7 @@ RANGER_SITE=dfs.namenode.inode.attributes.provider.class
 RANGER_SITE+='=org.apache.ranger.authorization.hadoop.RangerHdfsAuthorizer'
 
 # ranger_classpath: prints the HADOOP_CLASSPATH of a NameNode with the plugin.
-ranger_classpath() { echo "$("$E2E/clients/jars" ranger-plugin)/*"; }
+ranger_classpath() { echo "$("$E2E/clients/jars" ranger)/*"; }
 
 # start_ranger_admin HOST: starts the stub as the daemon ranger-admin, and sets RANGER_URL.
 start_ranger_admin() {

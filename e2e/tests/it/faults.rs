@@ -1,9 +1,9 @@
-//! The campaign `faults`, and a leader that is cut off from the other servers.
+//! The campaign `faults`, a leader that is cut off from the other servers, and a disk that hangs.
 
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use metafs_admin_api::Role;
+use metafs_admin_api::{Role, Status};
 use metafs_e2e::cluster::{Options, SUPERUSER, TIMEOUT, with_cluster};
 use metafs_e2e::soak::{self, Campaign};
 use metafs_e2e::wait::eventually;
@@ -55,6 +55,30 @@ async fn a_leader_that_is_cut_off_answers_no_client() {
         cluster.wait_until_ready().await?;
         cluster.wait_until_converged().await?;
         ensure!(cluster.client().open("/file").await? == b"new");
+        Ok(())
+    })
+    .await;
+}
+
+/// The operator would take it for healthy, and restart one of the others.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root and /dev/fuse"]
+async fn a_follower_whose_disk_hangs_loses_contact_with_the_leader() {
+    let options = Options { simulated_disks: true, ..Options::default() };
+    with_cluster(options, TIMEOUT * 4, async |cluster| {
+        let leader = cluster.server(cluster.leader().await?);
+        let follower = cluster.server((cluster.leader().await? + 1) % 3);
+        let is_silent = |status: &Status| {
+            let mut members = status.members.values();
+            let progress = members.find(|progress| progress.member.name == follower.name());
+            progress.is_some_and(|progress| progress.last_contact_ms > Some(5000))
+        };
+        follower.disk()?.delay_syncs(Duration::from_secs(15));
+        cluster.client().mkdirs("/meanwhile").await?;
+        leader.wait_for_status("a silent follower", is_silent).await?;
+        follower.disk()?.delay_syncs(Duration::ZERO);
+        leader.wait_for_status("contact", |status| !is_silent(status)).await?;
+        cluster.wait_until_converged().await?;
         Ok(())
     })
     .await;

@@ -13,8 +13,8 @@
 //!    surplus leader transfers leadership first.
 //! 7. Then the surplus pods are deleted.
 //!
-//! openraft changes the voters by joint consensus: the old and the new majority must agree. So no
-//! change loses a committed entry.
+//! openraft changes the voters by joint consensus, unless each old majority overlaps each new one.
+//! So no change loses a committed entry.
 
 use std::collections::BTreeSet;
 

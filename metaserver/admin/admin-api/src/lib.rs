@@ -110,7 +110,7 @@ pub struct LearnerRequest {
     pub member: Member,
 }
 
-/// Replaces the set of voters (joint consensus). Voters that are left out leave the cluster.
+/// Replaces the set of voters. Voters that are left out leave the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct VotersRequest {

@@ -142,8 +142,11 @@ fn gcs(
     secrets: &Secrets,
     http: impl HttpConnector,
 ) -> Built {
-    let mut builder =
-        GoogleCloudStorageBuilder::new().with_http_connector(http).with_bucket_name(&at.bucket);
+    let mut builder = GoogleCloudStorageBuilder::new()
+        .with_http_connector(http)
+        .with_bucket_name(&at.bucket)
+        // A batch needs the JSON API. All other requests use the XML API, whose errors we know.
+        .with_disable_bulk_delete(true);
     if let Some(endpoint) = endpoint {
         builder = builder.with_base_url(&endpoint);
     }

@@ -13,7 +13,7 @@ use metafs_server::worker::{self, WorkerOptions};
 
 const COMMIT: &str = metafs_version::commit!();
 
-/// For Rust's own allocations. RocksDB uses the system's allocator.
+/// RocksDB uses it too.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
@@ -61,7 +61,15 @@ enum Command {
     Version,
 }
 
+/// By default, mimalloc returns free memory to the system after 4 s, and only in runs of 2 MiB. A
+/// container's limit counts what it keeps.
+fn return_memory_early() {
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_mult, 1);
+    mimalloc::option_set(mimalloc::sys::mi_option_allow_thp, 1);
+}
+
 fn main() -> ExitCode {
+    return_memory_early();
     start(Cli::parse()).unwrap_or_else(|error| {
         eprintln!("metaserver: {error:#}");
         ExitCode::FAILURE

@@ -19,8 +19,9 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
-use futures::Stream;
+use futures::{Stream, TryStreamExt};
 use openraft::EntryPayload;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
@@ -234,6 +235,11 @@ impl LogStore {
         self.inner.tail.lock().entry_bytes().max(on_disk)
     }
 
+    /// How long the disk has been busy with the present write.
+    pub fn time_in_write(&self) -> Duration {
+        self.inner.writer.time_in_write()
+    }
+
     /// Size of the files in bytes.
     pub fn disk_bytes(&self) -> u64 {
         self.inner.segments.size()
@@ -337,7 +343,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
         self.read(start, end).await.or_else(|error| will_be_purged().then(Vec::new).ok_or(error))
     }
 
-    /// Reads the log in steps, so that a state machine that is far behind does not load all of it.
+    /// Returns entries to apply, without their commands: openraft collects thousands of them ahead
+    /// of the state machine, whatever their size. [`crate::machine::adapter`] reads them again.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,
@@ -347,19 +354,24 @@ impl RaftLogReader<TypeConfig> for LogStore {
     {
         let (start, end) = self.bounds(&range);
         let state = (self.clone(), start, end, Vec::new().into_iter());
-        futures::stream::try_unfold(state, |(log, mut start, end, mut part)| async move {
-            if let Some(entry) = part.next() {
-                return Ok(Some((entry, (log, start, end, part))));
-            }
-            if start >= end {
-                return Ok(None);
-            }
-            let mut next: std::vec::IntoIter<Entry> = log.read(start, end).await?.into_iter();
-            start += next.len() as u64;
-            match next.next() {
-                Some(entry) => Ok(Some((entry, (log, start, end, next)))),
-                None => Err(missing(start, end)),
-            }
+        let entries =
+            futures::stream::try_unfold(state, |(log, mut start, end, mut part)| async move {
+                if let Some(entry) = part.next() {
+                    return Ok(Some((entry, (log, start, end, part))));
+                }
+                if start >= end {
+                    return Ok(None);
+                }
+                let mut next: std::vec::IntoIter<Entry> = log.read(start, end).await?.into_iter();
+                start += next.len() as u64;
+                match next.next() {
+                    Some(entry) => Ok(Some((entry, (log, start, end, next)))),
+                    None => Err(missing(start, end)),
+                }
+            });
+        entries.map_ok(|entry| match entry.payload {
+            EntryPayload::Normal(_) => Entry { payload: EntryPayload::Blank, ..entry },
+            _ => entry,
         })
     }
 }
@@ -438,7 +450,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 }
 
-fn missing(index: u64, last: u64) -> io::Error {
+pub(crate) fn missing(index: u64, last: u64) -> io::Error {
     let message = format!("log entry {index} is missing (the log goes up to {last})");
     io::Error::new(io::ErrorKind::InvalidData, message)
 }

@@ -58,6 +58,18 @@ fn indexes(entries: &[Entry]) -> Vec<(u64, u64)> {
     entries.iter().map(|e| (e.log_id.leader_id.term, e.log_id.index)).collect()
 }
 
+/// Openraft keeps all that it gets here in memory, until the state machine has caught up.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_that_wait_for_the_state_machine_hold_no_commands() {
+    let dir = TempDir::new().unwrap();
+    let mut log = open(dir.path()).await.unwrap();
+    append(&mut log, (0..3).map(|i| entry(1, i, MAX_PAYLOAD)).collect()).await.unwrap();
+    let waiting: Vec<Entry> = log.entries_stream(0..3).await.try_collect().await.unwrap();
+    assert_eq!(indexes(&waiting), [(1, 0), (1, 1), (1, 2)]);
+    assert!(waiting.iter().all(|entry| entry.payload == EntryPayload::Blank));
+    log.close().await;
+}
+
 /// A read lease ends with its epoch.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn votes_and_memberships_start_an_epoch_and_commands_do_not() {

@@ -10,7 +10,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::JoinHandle;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use openraft::storage::IOFlushed;
 use parking_lot::Mutex;
@@ -59,6 +59,7 @@ pub struct Shared {
 pub struct Writer {
     queue: Sender<Request>,
     thread: Mutex<Option<JoinHandle<()>>>,
+    writing_since: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Writer {
@@ -71,11 +72,18 @@ impl Writer {
     ) -> io::Result<Self> {
         let (queue, requests) = channel();
         let supervisor = fatal.clone();
-        let worker = Worker { log, shared, fatal, metrics };
+        let writing_since = Arc::default();
+        let worker =
+            Worker { log, shared, fatal, metrics, writing_since: Arc::clone(&writing_since) };
         let thread = std::thread::Builder::new().name("raft-log".into()).spawn(move || {
             supervise::run(&supervisor, "the log writer", || worker.run(&requests));
         })?;
-        Ok(Self { queue, thread: Mutex::new(Some(thread)) })
+        Ok(Self { queue, thread: Mutex::new(Some(thread)), writing_since })
+    }
+
+    /// How long the present write has taken so far. Zero between writes.
+    pub fn time_in_write(&self) -> Duration {
+        self.writing_since.lock().map_or(Duration::ZERO, |since| since.elapsed())
     }
 
     /// Queues a request. If the writer has stopped, answers it with an error at once.
@@ -125,6 +133,7 @@ struct Worker {
     shared: Shared,
     fatal: Fatal,
     metrics: ConsensusMetrics,
+    writing_since: Arc<Mutex<Option<Instant>>>,
 }
 
 impl Worker {
@@ -138,7 +147,10 @@ impl Worker {
                 bytes += request_size(&next);
                 group.push(next);
             }
-            match self.write(&group) {
+            *self.writing_since.lock() = Some(Instant::now());
+            let written = self.write(&group);
+            *self.writing_since.lock() = None;
+            match written {
                 Ok(()) => {
                     let purges = group.iter().any(|request| matches!(request, Request::Purge(_)));
                     let stop = acknowledge(group);
@@ -248,7 +260,8 @@ mod tests {
             committed: watch::channel(None).1,
             high_water: Arc::default(),
         };
-        let worker = Worker { log, shared, fatal: fatal.clone(), metrics };
+        let worker =
+            Worker { log, shared, fatal: fatal.clone(), metrics, writing_since: Arc::default() };
         let ((queue, requests), (ended, end)) = (channel(), channel());
         queue.send(Request::Truncate(None, oneshot::channel().0)).unwrap();
         queue.send(Request::Stop(oneshot::channel().0)).unwrap();

@@ -10,7 +10,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use futures::{Stream, StreamExt};
+use futures::{Stream, TryStreamExt};
 use openraft::Snapshot;
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use tokio::sync::watch;
@@ -18,8 +18,7 @@ use tokio::sync::watch;
 use super::applier::Applier;
 use super::interface::StateMachine;
 use super::tracked::TrackedMachine;
-use crate::codec::entry_size;
-use crate::log::MAX_PAYLOAD;
+use crate::log::{LogStore, missing};
 use crate::metrics::ConsensusMetrics;
 use crate::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
@@ -40,6 +39,7 @@ pub type NodeSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotData>;
 
 /// Openraft's handle of the state machine.
 pub struct Adapter {
+    log: LogStore,
     machine: Arc<TrackedMachine>,
     applier: Arc<Applier>,
     metrics: ConsensusMetrics,
@@ -49,16 +49,39 @@ pub struct Adapter {
 impl Adapter {
     /// `applier` must apply to the same `machine`.
     pub fn new(
+        log: LogStore,
         machine: Arc<TrackedMachine>,
         applier: Arc<Applier>,
         metrics: ConsensusMetrics,
     ) -> Self {
-        Self { machine, applier, metrics, answered: watch::Sender::new(0) }
+        Self { log, machine, applier, metrics, answered: watch::Sender::new(0) }
     }
 
     /// Watches the index of the last entry whose outcome was sent to its proposer.
     pub fn watch_answered(&self) -> watch::Receiver<u64> {
         self.answered.subscribe()
+    }
+
+    /// The entries of `batch` lack their commands. This reads as many at a time as the log returns.
+    async fn apply_from_log(&self, batch: Vec<EntryResponder<TypeConfig>>) -> io::Result<()> {
+        let mut start = batch.first().map_or(0, |(entry, _)| entry.log_id.index);
+        let end = start + batch.len() as u64;
+        let mut responders = batch.into_iter().map(|(_, responder)| responder);
+        while start < end {
+            let entries = self.log.read(start, end).await?;
+            if entries.is_empty() {
+                return Err(missing(start, end));
+            }
+            start += entries.len() as u64;
+            let outcomes = self.applier.apply(entries).await?;
+            for (outcome, responder) in outcomes.into_iter().zip(&mut responders) {
+                if let Some(responder) = responder {
+                    responder.send(outcome);
+                }
+            }
+            self.answered.send_replace(self.machine.applied_index());
+        }
+        Ok(())
     }
 }
 
@@ -71,36 +94,15 @@ impl RaftStateMachine<TypeConfig> for Adapter {
         Ok((meta.last_log_id, meta.last_membership))
     }
 
-    async fn apply<Strm>(&mut self, mut stream: Strm) -> io::Result<()>
+    async fn apply<Strm>(&mut self, stream: Strm) -> io::Result<()>
     where
         Strm: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + Send,
     {
-        let (mut entries, mut responders, mut bytes) = (Vec::new(), Vec::new(), 0);
-        loop {
-            let next = stream.next().await.transpose()?;
-            let end = next.is_none();
-            if let Some((entry, responder)) = next {
-                bytes += entry_size(&entry);
-                entries.push(entry);
-                responders.push(responder);
-            }
-            if end || entries.len() >= MAX_BATCH || bytes >= MAX_PAYLOAD {
-                let outcomes = match entries.is_empty() {
-                    true => Vec::new(),
-                    false => self.applier.apply(std::mem::take(&mut entries)).await?,
-                };
-                for (responder, outcome) in responders.drain(..).zip(outcomes) {
-                    if let Some(responder) = responder {
-                        responder.send(outcome);
-                    }
-                }
-                self.answered.send_replace(self.machine.applied_index());
-                bytes = 0;
-                if end {
-                    return Ok(());
-                }
-            }
+        let mut batches = stream.try_chunks(MAX_BATCH);
+        while let Some(batch) = batches.try_next().await.map_err(|error| error.1)? {
+            self.apply_from_log(batch).await?;
         }
+        Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {

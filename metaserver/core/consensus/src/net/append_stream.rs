@@ -290,20 +290,3 @@ async fn wait_until(time: Option<Instant>) {
         None => pending().await,
     }
 }
-
-/// Returns a stream that takes one request and then fails.
-///
-/// Openraft waits between attempts only when it creates the next request. If opening the stream
-/// failed at once, openraft would retry without a pause, thousands of times a second.
-pub(super) fn failing_stream<S>(
-    mut input: S,
-    error: RPCError<TypeConfig>,
-) -> impl Stream<Item = Rpc<AppendResult<TypeConfig>>> + Send
-where
-    S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin,
-{
-    futures::stream::once(async move {
-        input.next().await;
-        Err(error)
-    })
-}

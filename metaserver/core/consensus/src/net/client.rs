@@ -26,7 +26,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::Context;
 use super::append_stream::{
-    Rpc, StreamConfig, append, failing_stream, network_error, range, rpc_error, stream_result,
+    Rpc, StreamConfig, append, network_error, range, rpc_error, stream_result,
 };
 use super::connection::{CallError, Connection, Link};
 use super::message::{
@@ -259,10 +259,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             }
             let mut stream = self.links.last_stream.clone().lock_owned().await;
             *stream += 1;
-            let connection = match self.links.replication.connection().await {
-                Ok(connection) => connection,
-                Err(error) => return Ok(failing_stream(input, rpc_error(error)).boxed()),
-            };
+            let connection = self.links.replication.connection().await.map_err(rpc_error)?;
             let (machine, name) = (self.machine.clone(), self.name.clone());
             let config = StreamConfig {
                 context: self.context.clone(),

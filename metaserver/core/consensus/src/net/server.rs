@@ -40,6 +40,9 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Time without a request after which a connection is closed. The client reconnects when needed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
 
+/// A member whose write to the log takes longer confirms no heartbeats until it has ended.
+const HUNG_WRITE: Duration = Duration::from_secs(1);
+
 /// Length of the queues of answers for the socket and of append requests for openraft.
 const QUEUE_LENGTH: usize = 128;
 
@@ -250,10 +253,11 @@ impl Session<'_> {
             | request::REPORT_LOSS => {
                 let (raft, answers) = (self.server.raft.clone(), self.answers.clone());
                 let (context, caller) = (self.server.context.clone(), self.caller.clone());
+                let log = self.server.log.clone();
                 tokio::spawn(async move {
                     let _caller = caller;
                     let panics = &context.metrics.connection_panics;
-                    let handled = handle_single(&raft, &context, frame.kind, frame.body);
+                    let handled = handle_single(&raft, &context, &log, frame.kind, frame.body);
                     let result = catch_panic(panics, handled).await;
                     let result = result.unwrap_or_else(|| Err("the request caused a panic".into()));
                     // The connection may be closed by now.
@@ -399,6 +403,7 @@ fn own_vote(raft: &Raft) -> Vote {
 async fn handle_single(
     raft: &Raft,
     context: &Context,
+    log: &LogStore,
     kind: u8,
     body: Bytes,
 ) -> Result<Vec<u8>, String> {
@@ -413,6 +418,12 @@ async fn handle_single(
                 context.leader_contact.record();
                 context.leader_contact.set_time(time_ms);
                 context.lost_leader.clear();
+            }
+            // Openraft answers a heartbeat without the disk. The leader would take this member for
+            // healthy, although it helps with no commit.
+            let waited = log.time_in_write();
+            if response.is_ok() && waited > HUNG_WRITE {
+                return Err(format!("a write to its log has hung for {waited:.1?}"));
             }
             let answer = if response.is_ok() { AppendAnswer::Success } else { response.into() };
             message::encode("answer", &answer)

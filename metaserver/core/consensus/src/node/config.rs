@@ -24,8 +24,8 @@ pub struct Timings {
     pub heartbeat_ms: u64,
     /// Minimum election timeout. Each follower draws its timeout at random from the range.
     pub election_min_ms: u64,
-    /// Maximum election timeout. A follower also waits this long after the leader's last message
-    /// before it grants votes, and before its own timeout starts.
+    /// Maximum election timeout. A follower also waits this long after the leader's last message,
+    /// or after its own start, before it grants votes, and before its own timeout starts.
     pub election_max_ms: u64,
     /// Whether a confirmation of the leadership also serves the reads of the next moments.
     pub read_leases: bool,

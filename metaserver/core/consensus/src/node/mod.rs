@@ -164,7 +164,7 @@ impl Node {
         let id = identity.node_id();
         let peers = Peers::new(context.clone());
         let network = NetworkFactory::new(peers.clone(), state.clone());
-        let adapter = Adapter::new(machine.clone(), applier.clone(), metrics.clone());
+        let adapter = Adapter::new(log.clone(), machine.clone(), applier.clone(), metrics.clone());
         let answered = adapter.watch_answered();
         let raft = Raft::new(id, raft_config, network, log.clone(), adapter);
         let failed = |reason: String| match log.has_corrupt_entry() {

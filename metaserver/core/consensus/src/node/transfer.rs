@@ -1,9 +1,10 @@
 //! Transfers the leadership to a voter that is connected and has caught up.
 //!
 //! When a transfer starts, openraft's leader stops accepting commands and sending heartbeats until
-//! another member is elected. If the target fails, that may never happen. This node then undoes the
-//! transfer: it grants the target its vote for the next term, as if the target had asked for it.
-//! This makes it a follower, and it can campaign.
+//! the next election. If the target fails, the leader starts one after an election timeout, but
+//! not while its campaigns are off. This node then undoes the transfer: it grants the target its
+//! vote for the next term, as if the target had asked for it. This makes it a follower, and it can
+//! campaign.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -220,14 +221,16 @@ mod tests {
         assert_eq!(choose_target(&status, 200, Some(3), |name| name == "m3"), Ok(3));
     }
 
-    /// Without the undo there would never be a leader again: the target is stopped, and the third
-    /// member does not campaign.
+    /// Without the undo there would never be a leader again: the target is stopped, and the other
+    /// members do not campaign.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn failed_transfer_is_undone() {
         let mut cluster = Cluster::formed(3).await;
         let leader = cluster.leader().await;
         let (target, other) = ((leader + 1) % 3, (leader + 2) % 3);
-        cluster.members[other].node().raft.runtime_config().elect(false);
+        for member in [leader, other] {
+            cluster.members[member].node().raft.runtime_config().elect(false);
+        }
         let id = cluster.members[target].node().id();
         // The leader does not notice at once that the target has stopped.
         cluster.members[target].stop(false).await;

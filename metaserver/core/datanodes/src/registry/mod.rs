@@ -303,7 +303,10 @@ impl Datanodes {
         events: &[(Replica, ReplicaEvent)],
     ) -> Result<(), NotRegistered> {
         for events in events.chunks(SLICE) {
-            self.state.write().incremental_report(uuid, storage, kind, events)?;
+            let mut state = self.state.write();
+            state.incremental_report(uuid, storage, kind, events)?;
+            // Otherwise the next slice would overtake the calls that wait.
+            parking_lot::RwLockWriteGuard::unlock_fair(state);
             let received = events.iter().filter(|(_, event)| *event == ReplicaEvent::Received);
             received.for_each(|(replica, _)| self.arrival(replica.block).notify_waiters());
         }

@@ -85,7 +85,6 @@ fn setting_rows<T>(
 fn describe_settings(input: ParseStream) -> syn::Result<Vec<String>> {
     let head = setting_rows(input, |row| {
         let field = row.call(Field::parse_named)?;
-        let _: (Token![=], Expr) = (row.parse()?, row.parse()?);
         Ok(format!("{}: {}", text(&field.ident), text(&field.ty)))
     })?;
     let tail = setting_rows(input, |row| {

@@ -74,7 +74,8 @@ async fn voter_with_the_longer_log_campaigns_again_after_a_failed_turn() {
     let node = cluster.members[longer].node().clone();
     node.raft.runtime_config().elect(false);
     cluster.members[leader].stop(false).await;
-    until(|| node.since_leader_contact() > timings.election_max() + timings.heartbeat() * 2).await;
+    until(|| node.since_leader_contact() > timings.heartbeat() * 5).await;
+    // After its start it refuses votes for `election_max`, and so also in the first turns.
     cluster.members[shorter].start(&cluster.key).await;
     assert_eq!(cluster.leader().await, longer);
 }

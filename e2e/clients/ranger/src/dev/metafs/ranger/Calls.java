@@ -148,7 +148,7 @@ public final class Calls {
   /** The plugin names the version in force when it next asks the stub. */
   private static void awaitPlugin(long version) throws Exception {
     Instant limit = Instant.now().plusSeconds(60);
-    String request = "lastKnownVersion=" + version + "&";
+    String request = "lastKnownVersion=" + version + " ";
     while (!Files.readString(Path.of("ranger-admin.log")).contains(request)) {
       if (Instant.now().isAfter(limit)) {
         throw new IOException("the plugin did not load version " + version);
