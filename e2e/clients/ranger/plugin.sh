@@ -1,5 +1,4 @@
-# Ranger's plugin 1.2.0 for a NameNode, and a stub of the admin server. That plugin knows neither
-# roles nor isDenyAllElse. Sourced after move-in/hdfs.sh.
+# Ranger's plugin for a NameNode, and a stub of the admin server. Sourced after move-in/hdfs.sh.
 # shellcheck shell=bash
 
 RANGER_SERVICE=test_hdfs

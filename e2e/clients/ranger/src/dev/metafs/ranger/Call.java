@@ -15,7 +15,7 @@ import org.apache.hadoop.ipc.RemoteException;
 
 /** A call of a user on live paths. Each kind uses only some of the arguments. */
 record Call(String user, Kind kind, String path, String other, FsPermission mode, FsAction action) {
-  /** The plugin 1.2.0 differs from later ones in snapshots and counts, so they are left out. */
+  /** Snapshots and counts are left out, because metafs differs there on purpose. */
   enum Kind {
     STATUS, LIST, READ, ACCESS, GET_ACL, GET_XATTRS, LIST_XATTRS, GET_STORAGE_POLICY,
     MKDIRS, CREATE, OVERWRITE, APPEND, TRUNCATE, RECOVER_LEASE,

@@ -10,6 +10,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.apache.hadoop.fs.permission.FsAction;
 import org.apache.hadoop.fs.permission.FsPermission;
@@ -26,6 +27,8 @@ public final class Calls {
       List.of("a", "a", "ab", "ann", "f", "*", "a*", "a?", "*f", "{USER}");
   private static final List<Integer> MODES = List.of(0, 0700, 0750, 0755, 0711, 0774, 0777, 01777);
   private static final Path POLICIES = Path.of("ranger/policies.json");
+  private static final Path ROLES = Path.of("ranger/roles.json");
+  private static final String CACHE = "ranger/cache/hdfs_test_hdfs";
 
   private final Side namenode;
   private final Side metafs;
@@ -62,7 +65,7 @@ public final class Calls {
     Dice dice = new Dice(seed);
     List<String> paths = plantTree(dice);
     log.println("seed " + seed + ": " + namenode.tree("/"));
-    publish(new Policies(dice, () -> dice.path(PATTERNS, 0, 3), false).list(4, 12), seed + 1);
+    publish(new Policies(dice, () -> dice.path(PATTERNS, 0, 3)), seed + 1);
     for (int done = 0; done < CALLS_IN_ROUND; done++) {
       Call call = call(dice, paths);
       while (!Differences.isComparable(namenode, call)) {
@@ -133,25 +136,33 @@ public final class Calls {
   }
 
   /** Returns when both sides enforce the policies. */
-  private void publish(List<Map<String, Object>> policies, long version) throws Exception {
-    var download = Map.of("policyVersion", version, "policies", policies);
-    Path next = Files.write(Path.of("next.json"), new ObjectMapper().writeValueAsBytes(download));
-    Files.move(next, POLICIES, StandardCopyOption.ATOMIC_MOVE);
-    awaitPlugin(version);
+  private void publish(Policies policies, long version) throws Exception {
+    var roles = new TreeMap<>(policies.roles());
+    roles.put("roleVersion", version);
+    serve(ROLES, roles);
+    serve(POLICIES, Map.of("policyVersion", version, "policies", policies.list(4, 12)));
+    awaitPlugin("lastKnownRoleVersion=" + version + " ");
+    awaitPlugin("lastKnownVersion=" + version + " ");
     // The plugin's cache is what an administrator has at hand.
-    var load = new ProcessBuilder("metactl", "ranger", "load", "ranger/cache/hdfs_test_hdfs.json");
+    var load =
+        new ProcessBuilder(
+            "metactl", "ranger", "load", CACHE + ".json", "--roles", CACHE + "_roles.json");
     if (load.inheritIO().redirectOutput(ProcessBuilder.Redirect.DISCARD).start().waitFor() != 0) {
       throw new IOException("metactl did not load the policies");
     }
   }
 
+  private static void serve(Path file, Object download) throws IOException {
+    Path next = Files.write(Path.of("next.json"), new ObjectMapper().writeValueAsBytes(download));
+    Files.move(next, file, StandardCopyOption.ATOMIC_MOVE);
+  }
+
   /** The plugin names the version in force when it next asks the stub. */
-  private static void awaitPlugin(long version) throws Exception {
+  private static void awaitPlugin(String request) throws Exception {
     Instant limit = Instant.now().plusSeconds(60);
-    String request = "lastKnownVersion=" + version + " ";
     while (!Files.readString(Path.of("ranger-admin.log")).contains(request)) {
       if (Instant.now().isAfter(limit)) {
-        throw new IOException("the plugin did not load version " + version);
+        throw new IOException("the plugin sent no request with " + request);
       }
       Thread.sleep(20);
     }

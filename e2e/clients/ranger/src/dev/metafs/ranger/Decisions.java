@@ -96,7 +96,7 @@ public final class Decisions {
   private void round(long seed) throws IOException {
     Dice dice = new Dice(seed);
     List<String> names = dice.oneIn(4) ? dice.many(4, 4, () -> dice.one(ODD_NAMES)) : NAMES;
-    Policies random = new Policies(dice, () -> pattern(dice, names), true);
+    Policies random = new Policies(dice, () -> pattern(dice, names));
     // The script of a condition is slow, so few rounds have one.
     Tags randomTags = new Tags(dice, random, dice.oneIn(20));
     String policies = download(dice, random, randomTags);

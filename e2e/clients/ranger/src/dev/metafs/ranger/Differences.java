@@ -8,7 +8,7 @@ import org.apache.hadoop.fs.permission.FsAction;
 import org.apache.hadoop.hdfs.protocol.HdfsFileStatus;
 
 /**
- * The faults of the old plugin, and where metafs is stricter on purpose. Only the state of the
+ * The faults of the plugin, and where metafs is stricter on purpose. Only the state of the
  * NameNode decides whether a case holds.
  */
 final class Differences {
@@ -19,14 +19,11 @@ final class Differences {
     if (isBelowFile(namenode, call.path())) {
       return false;
     }
+    // The rules below need the parent of what is removed.
     boolean isRoot = call.path().equals("/");
     return switch (call.kind()) {
-      // The old plugin throws a NullPointerException for the root.
       case RENAME, RENAME_OVER -> !isRoot && !isBelowFile(namenode, call.other());
-      // It asks for wrong paths below the root, and from the second level of a tree on.
-      case DELETE, DELETE_TREE -> !isRoot
-          && below(namenode, call.path()).stream()
-              .allMatch(path -> new Path(path).depth() - new Path(call.path()).depth() <= 2);
+      case DELETE, DELETE_TREE -> !isRoot;
       default -> true;
     };
   }

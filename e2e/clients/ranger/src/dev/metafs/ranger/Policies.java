@@ -6,8 +6,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 
-/** Random policies in the form of Ranger's JSON. Unless they are modern, Ranger 1.2 knows all. */
-record Policies(Dice dice, Supplier<String> patterns, boolean modern) {
+/** Random policies in the form of Ranger's JSON. */
+record Policies(Dice dice, Supplier<String> patterns) {
   static final List<String> USERS = List.of("ann", "bob", "eve");
   static final List<String> GROUPS = List.of("staff", "sales", "guests");
   /** In the order of their bits in a mode. */
@@ -42,43 +42,22 @@ record Policies(Dice dice, Supplier<String> patterns, boolean modern) {
   private Map<String, Object> policy() {
     Map<String, Object> policy = new TreeMap<>();
     policy.put("resources", resources());
-    policy.put("policyItems", dice.many(0, 3, () -> allowing(true)));
+    policy.put("policyItems", dice.many(0, 3, this::item));
     sometimes(policy, 3, "denyPolicyItems", dice.many(1, 2, this::item));
-    sometimes(policy, 4, "allowExceptions", dice.many(0, 2, () -> allowing(false)));
+    sometimes(policy, 4, "allowExceptions", dice.many(0, 2, this::item));
     sometimes(policy, 3, "denyExceptions", dice.many(0, 2, this::item));
     sometimes(policy, 3, "policyPriority", dice.one(List.of(0, 1)));
     sometimes(policy, 8, "isEnabled", dice.oneIn(2));
-    if (modern) {
-      sometimes(policy, 6, "isDenyAllElse", dice.oneIn(2));
-      sometimes(policy, 6, "additionalResources", dice.many(0, 2, this::resources));
-    } else if (policy.containsKey("denyPolicyItems") && policy.containsKey("policyPriority")) {
-      // In Ranger 1.2, the allow of such a policy loses against a deny of a lower priority.
-      policy.remove("policyItems");
-    }
+    sometimes(policy, 6, "isDenyAllElse", dice.oneIn(2));
+    sometimes(policy, 6, "additionalResources", dice.many(0, 2, this::resources));
     return policy;
   }
 
   Map<String, Object> resources() {
     Map<String, Object> path = new TreeMap<>(Map.of("values", dice.many(1, 3, patterns)));
     sometimes(path, 2, "isRecursive", !dice.oneIn(8));
-    if (modern) {
-      sometimes(path, 8, "isExcludes", dice.oneIn(2));
-    }
+    sometimes(path, 8, "isExcludes", dice.oneIn(2));
     return Map.of("path", path);
-  }
-
-  /**
-   * An allow, or an exception from it. Beside other rights, the plugin 1.2 needs an allow for
-   * execute, and later ones do not. They agree if each allow includes execute.
-   */
-  private Map<String, Object> allowing(boolean isAllow) {
-    Map<String, Object> item = item();
-    if (!modern) {
-      var accesses = new ArrayList<>(accesses(List.of("read", "write")));
-      accesses.add(Map.of("type", "execute", "isAllowed", isAllow));
-      item.put("accesses", accesses);
-    }
-    return item;
   }
 
   private List<Map<String, Object>> accesses(List<String> rights) {
@@ -90,14 +69,12 @@ record Policies(Dice dice, Supplier<String> patterns, boolean modern) {
     item.put("accesses", accesses(RIGHTS));
     item.put("users", names(USERS, "{USER}", "{OWNER}"));
     item.put("groups", names(GROUPS, "public"));
-    if (modern) {
-      sometimes(item, 3, "roles", dice.some(ROLES, 30));
-    }
+    sometimes(item, 3, "roles", dice.some(ROLES, 30));
     return item;
   }
 
   private Map<String, Object> access(String right) {
-    String type = modern && dice.oneIn(20) ? dice.one(List.of("_ALL", "_READ")) : right;
+    String type = dice.oneIn(20) ? dice.one(List.of("_ALL", "_READ")) : right;
     Map<String, Object> access = new TreeMap<>(Map.of("type", type));
     sometimes(access, 2, "isAllowed", !dice.oneIn(10));
     return access;
