@@ -22,9 +22,11 @@ configure_yarn() {
 }
 
 start_yarn() {
-  local name
+  local name java
   configure_yarn
-  export JAVA_HOME=${JAVA_HOME:-$(dirname "$(dirname "$(readlink -f "$(type -P java)")")")}
+  # For the containers. On Java 25, threads of MapReduce 3.5.0 lose the user of their job.
+  java=$(old_java)
+  local -x JAVA_HOME=${java%/bin/java}
   for name in ResourceManager NodeManager; do
     daemon "$name" java "${JAVA_OPTIONS[@]}" --add-opens=java.base/java.lang=ALL-UNNAMED \
       "org.apache.hadoop.yarn.server.${name,,}.$name"
