@@ -6,7 +6,7 @@ source "$E2E/clients/ranger/plugin.sh"
 
 KMS=127.0.0.41:9600
 SITE+=("$RANGER_SITE" "hadoop.security.key.provider.path=kms://http@$KMS/kms")
-# Without it, the plugin 1.2.0 applies no policy to a count.
+# With it, HDFS asks the plugin about the whole tree of a count.
 SITE+=(dfs.permissions.ContentSummary.subAccess=true)
 PLUGIN=$(ranger_classpath)
 
