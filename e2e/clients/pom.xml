@@ -253,7 +253,7 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- Ranger's policy engine and its plugin for a NameNode, after the jars of the profile hadoop. -->
+    <!-- Ranger's engine and its plugin for a NameNode, after the jars of the profile hadoop. -->
     <profile>
       <id>ranger</id>
       <dependencies>

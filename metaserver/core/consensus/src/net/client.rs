@@ -49,8 +49,8 @@ struct Links {
     addr: String,
     replication: Link,
     control: Link,
-    /// Number of the last append stream, which holds the lock until it ends. Openraft lets a stopped
-    /// stream finish beside its successor, but a follower orders requests only within one stream.
+    /// Number of the last append stream, which holds the lock until it ends. Openraft lets a
+    /// stopped stream finish beside the next, but a follower orders requests only within a stream.
     last_stream: Arc<tokio::sync::Mutex<u64>>,
 }
 
