@@ -60,13 +60,9 @@ record Policies(Dice dice, Supplier<String> patterns) {
     return Map.of("path", path);
   }
 
-  private List<Map<String, Object>> accesses(List<String> rights) {
-    return dice.some(rights, 70).stream().map(this::access).toList();
-  }
-
   private Map<String, Object> item() {
     Map<String, Object> item = new TreeMap<>();
-    item.put("accesses", accesses(RIGHTS));
+    item.put("accesses", dice.some(RIGHTS, 70).stream().map(this::access).toList());
     item.put("users", names(USERS, "{USER}", "{OWNER}"));
     item.put("groups", names(GROUPS, "public"));
     sometimes(item, 3, "roles", dice.some(ROLES, 30));
