@@ -63,6 +63,11 @@ page.on("dialog", (shown) => {
   incidents.push(`a dialog of the browser: ${shown.type()}`);
   return shown.accept();
 });
+/** Shown with a failure. Some tests break requests on purpose, so these are no incidents. */
+const brokenRequests = [];
+page.on("requestfailed", (request) =>
+  brokenRequests.push(`${request.url()}: ${request.failure().errorText}`),
+);
 await page.goto(BASE);
 
 let failures = 0;
@@ -70,6 +75,7 @@ let failures = 0;
 /** Runs a test at once, and prints its result for ../run. Later tests use what it leaves. */
 export async function test(name, steps) {
   const started = Date.now();
+  brokenRequests.length = 0;
   const report = (result) => console.log(result, ((Date.now() - started) / 1000).toFixed(1), name);
   try {
     await steps();
@@ -77,7 +83,7 @@ export async function test(name, steps) {
     report("ok");
   } catch (error) {
     report("FAILED");
-    console.log(error.stack.slice(0, 3000), incidents.splice(0));
+    console.log(error.stack.slice(0, 3000), incidents.splice(0), brokenRequests);
     await page.screenshot({ path: `${WORK}/failure-${++failures}.png` });
     await page.reload();
   }
