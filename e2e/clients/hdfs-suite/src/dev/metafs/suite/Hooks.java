@@ -10,6 +10,8 @@ import java.util.Properties;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import org.apache.commons.lang3.reflect.FieldUtils;
+import org.apache.commons.lang3.reflect.MethodUtils;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.FileUtil;
@@ -95,6 +97,7 @@ public final class Hooks {
   public static void started(MiniDFSCluster cluster) throws Exception {
     CLUSTERS.removeIf(former -> former.getDataNodes().isEmpty());
     CLUSTERS.add(cluster);
+    endLeakedThreads();
     if (marks.contains("settled") && !cluster.getDataNodes().isEmpty() || isMarked("settled")) {
       Thread.sleep(SETTLING_MS);
     }
@@ -105,6 +108,21 @@ public final class Hooks {
           DataNodeTestUtils.triggerBlockReport(node);
           return haveHeardInOneSecond(servers, node);
         });
+      }
+    }
+  }
+
+  /**
+   * A stopped DataNode sometimes leaves its thread for commands behind. That keeps the DataNode in
+   * the heap, which a class with a hundred clusters would fill.
+   */
+  private static void endLeakedThreads() throws ReflectiveOperationException {
+    for (Thread thread : Thread.getAllStackTraces().keySet()) {
+      if (thread.getName().equals("Command processor")) {
+        Object actor = FieldUtils.readField(thread, "actor", true);
+        if (!(boolean) MethodUtils.invokeMethod(actor, true, "shouldRun")) {
+          thread.interrupt();
+        }
       }
     }
   }
