@@ -41,7 +41,8 @@ final class ClassRun implements TestExecutionListener {
   private volatile long since;
   private volatile String current;
   private String failure;
-  private boolean isAborted;
+  /** Of a test with parameters, Hadoop may skip some cases and run others. */
+  private boolean hasPassedCase;
 
   ClassRun(Plan.TestClass test, Results results) throws IOException {
     this.test = test;
@@ -130,7 +131,7 @@ final class ClassRun implements TestExecutionListener {
     method(id).ifPresent(method -> {
       current = method;
       Hooks.method = method;
-      isAborted = false;
+      hasPassedCase = false;
       Nameservice.wasUsed = !Nameservice.running().isEmpty();
       log.println("=== " + method);
     });
@@ -145,9 +146,9 @@ final class ClassRun implements TestExecutionListener {
 
   @Override
   public void executionFinished(TestIdentifier id, TestExecutionResult result) {
-    if (result.getStatus() == TestExecutionResult.Status.ABORTED) {
-      isAborted = true;
-    } else {
+    if (result.getStatus() == TestExecutionResult.Status.SUCCESSFUL) {
+      hasPassedCase |= id.isTest();
+    } else if (result.getStatus() == TestExecutionResult.Status.FAILED) {
       result.getThrowable().ifPresent(this::fail);
     }
     method(id).ifPresent(this::finish);
@@ -168,7 +169,7 @@ final class ClassRun implements TestExecutionListener {
     if (failure != null) {
       StopAtFailure.hasFailed = true;
       results.add(method, Results.FAILED, elapsed(), failure);
-    } else if (isAborted) {
+    } else if (!hasPassedCase) {
       results.add(method, "skipped by Hadoop", elapsed(), "");
     } else {
       boolean counts = Nameservice.wasUsed || Boolean.getBoolean("suite.namenode");
