@@ -102,6 +102,22 @@ fn blocks_keep_their_tier_in_the_trash_and_take_that_of_a_concatenation() {
     assert_eq!(fs.view().tier_totals().unwrap().trees, 1);
 }
 
+/// The Mover sees the policy of the path, so this makes it agree with the leader.
+#[test]
+fn blocks_in_the_trash_follow_a_policy_that_the_trash_itself_has() {
+    let mut fs = new();
+    let id = write(&mut fs, "/ssd/f", &[1])[0].id;
+    fs.must(set_policy("/ssd", StoragePolicy::AllSsd.id()));
+    settle(&mut fs);
+    fs.must(mkdirs("/user/joe/.Trash/Current"));
+    fs.must(rename("/ssd/f", "/user/joe/.Trash/Current/f", RenameMode::ToTrash));
+    settle(&mut fs);
+    assert_eq!(tier(&fs, id), StoragePolicy::AllSsd);
+    fs.must(set_policy("/user/joe/.Trash", HOT));
+    settle(&mut fs);
+    assert_eq!(tier(&fs, id), StoragePolicy::Hot);
+}
+
 #[test]
 fn only_the_location_of_the_objects_confirms_that_they_are_left() {
     let with = |bucket: &str, leave: Option<&str>| {
