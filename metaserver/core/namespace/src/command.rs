@@ -153,6 +153,9 @@ pub enum Op {
         max_rows: u32,
     },
     Policies(PolicyOp),
+    /// Records when the keys of zones were created, by the ids of the zones. A zone keeps the date
+    /// that it has, because only that tells its key from a later one with the same name.
+    RecordKeyDates(Vec<(u64, i64)>),
 }
 
 /// An operation with which the leader, a DataNode or an administrator manages blocks.

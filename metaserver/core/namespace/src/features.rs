@@ -220,3 +220,6 @@ pub const TAG_POLICIES: Feature = Feature { format: Format::V7, name: "A tag pol
 /// A closed file without content may take another key, as a raw `distcp -update` demands.
 pub const REKEYED_EMPTY_FILES: Feature =
     Feature { format: Format::V7, name: "Another key for an empty file" };
+
+/// The row of a zone has the date of its key.
+pub const KEY_DATES: Feature = Feature { format: Format::V7, name: "The date of a zone's key" };

@@ -23,11 +23,11 @@ use crate::events::Event;
 use crate::features::{
     ACCESS_TIMES, ADOPTION, APPEND_NEW_BLOCK, BACKUP_LAG, BACKUP_MOVE, BLOCK_BACKUP, BLOCK_FLOOR,
     COMPLETE_TIME, DAMAGED_REPLICAS, DIFFERENCES, ERASURE_CODING, FULL_CHARGES, GIVE_UP_BLOCK,
-    GIVEN_UP, HDFS_DATANODES, HOST_FILES, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN, MOVE_OUT,
-    OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, POLICIES, RESERVED_SPACE, RESTORE_CHOICE,
-    ROLLING_UPGRADE, ROSTER, RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS, STORAGE_POLICY,
-    STORAGE_TYPES, STRANDED_BLOCKS, TAG_POLICIES, TIERS, TOKENS, TYPE_QUOTA, UNDELETE,
-    UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST, ZONES,
+    GIVEN_UP, HDFS_DATANODES, HOST_FILES, KEY_DATES, KMS_KEY, LATER_IMAGE, LOSSES, MOVE_IN,
+    MOVE_OUT, OPEN_FILES_INTERVAL, ORDERED_DELETION, PIECES, POLICIES, RESERVED_SPACE,
+    RESTORE_CHOICE, ROLLING_UPGRADE, ROSTER, RUNNING_TIME, SHARED_CONTENTS, SNAPSHOTS,
+    STORAGE_POLICY, STORAGE_TYPES, STRANDED_BLOCKS, TAG_POLICIES, TIERS, TOKENS, TYPE_QUOTA,
+    UNDELETE, UNKNOWN_GROUPS, USER_LIMITS, WRITER_HOST, ZONES,
 };
 use crate::format_1::heads;
 use crate::inode::{Body, Dentry, DirectoryBody, FileBody, Inode, OpenFile, Striped};
@@ -210,6 +210,7 @@ macro_rules! with_content {
             | Op::Census { .. }
             | Op::MakeRoom { .. }
             | Op::Policies(_)
+            | Op::RecordKeyDates(_)
             | Op::Blocks(
                 BlockOp::StartRecovery(_)
                 | BlockOp::CommitRecovery(_)
@@ -296,6 +297,7 @@ impl Form for Op {
             Op::MakeRoom { .. } => Some(LATER_IMAGE),
             Op::Policies(PolicyOp::SwitchWithTags { .. }) => Some(TAG_POLICIES),
             Op::Policies(_) => Some(POLICIES),
+            Op::RecordKeyDates(_) => Some(KEY_DATES),
             Op::ExpireKept | Op::CloseKept { .. } => Some(UNDELETE),
             _ => with_content!(self, content => content.needs(), None),
         }

@@ -11,7 +11,7 @@ use metafs_server_member::duty::{Duty, IDLE_PAUSE, Step, Term};
 use metafs_types::KeyProblem;
 
 use crate::state::{Member, SecurityState};
-use crate::zone_keys::{AT_ONCE, worst};
+use crate::zone_keys::{AT_ONCE, ZonesByKey, worst};
 
 /// The time between two checks of a key that works.
 const INTERVAL: Duration = Duration::from_secs(600);
@@ -28,9 +28,24 @@ pub(crate) struct KeyCheck {
     worked: BTreeMap<String, Instant>,
     /// When each of the other keys has last failed, and why.
     failed: BTreeMap<String, (Instant, KeyProblem)>,
+    /// The zones that had no date of their key in the last round, although they could get one.
+    undated: BTreeSet<u64>,
 }
 
 impl KeyCheck {
+    /// Makes the keys of new zones due, but only once, since a KMS may give no dates.
+    fn expect_dates(&mut self, zones: &ZonesByKey) {
+        let known = std::mem::take(&mut self.undated);
+        for (name, zones) in zones {
+            for (id, _) in zones.iter().filter(|(_, date)| date.is_none()) {
+                self.undated.insert(*id);
+                if !known.contains(id) {
+                    self.worked.remove(name);
+                }
+            }
+        }
+    }
+
     /// Checks those of the keys in use that are due, and reports the problems as they are found.
     ///
     /// Many failures end a round early. The keys take turns, so that none hides another.
@@ -89,7 +104,7 @@ impl Duty<SecurityState> for KeyCheck {
 
     async fn lead(&mut self, Member { server, .. }: &Member, _: Term) -> Step {
         let start = Instant::now();
-        let names = server.keys_of_zones().await?;
+        let zones = &server.zones_by_key().await?;
         // With very many zones, listing them takes a hundredth of the time.
         let pause = (start.elapsed() * 100).clamp(PAUSE, INTERVAL);
         let settings = server.node().and_then(|node| node.frontend_settings());
@@ -103,7 +118,10 @@ impl Duty<SecurityState> for KeyCheck {
                 problem.cause = "The leader has not asked the present KMS for this key yet".into();
             }
         }
-        let check = |names: Vec<String>| async move { server.check_keys(&names).await };
+        if server.may_record_dates() {
+            self.expect_dates(zones);
+        }
+        let check = |names: Vec<String>| async move { server.check_keys(&names, zones).await };
         let report = |problems: Vec<KeyProblem>| {
             let mut known = server.key_problems().lock();
             for problem in problems.iter().filter(|problem| !known.contains(problem)) {
@@ -111,7 +129,7 @@ impl Duty<SecurityState> for KeyCheck {
             }
             *known = problems;
         };
-        self.round(names, check, report).await;
+        self.round(zones.keys().cloned().collect(), check, report).await;
         server.set_keys_checked_with(settings);
         Ok(pause)
     }
@@ -145,6 +163,21 @@ mod tests {
         assert_eq!((shown.len(), shown[0].cause.as_str()), (AT_ONCE, "29"));
         for expected in ["29", "29", "28", "28"] {
             assert_eq!(round(&mut duty, "28").await[0].cause, expected);
+        }
+    }
+
+    #[test]
+    fn each_zone_without_a_date_makes_its_key_due_once() {
+        let mut duty = KeyCheck::default();
+        for (zones, is_due) in [
+            (vec![(1, None)], true),
+            (vec![(1, None)], false),
+            (vec![(1, Some(5)), (2, None)], true),
+            (vec![(1, Some(5)), (2, Some(5))], false),
+        ] {
+            duty.worked.insert("key".into(), Instant::now());
+            duty.expect_dates(&[("key".into(), zones)].into());
+            assert_eq!(duty.worked.is_empty(), is_due);
         }
     }
 

@@ -28,6 +28,14 @@ pub struct WrappedKey {
     pub version: String,
 }
 
+/// What the KMS says about the key of a zone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Metadata {
+    pub cipher: String,
+    /// By the clock of the KMS. A roll does not change it.
+    pub created_ms: Option<i64>,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Hadoop's tools expect these words.

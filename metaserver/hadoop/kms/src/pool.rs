@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 
 use crate::hosts::{Hosts, Transport};
-use crate::{Error, WrappedKey, protocol};
+use crate::{Error, Metadata, WrappedKey, protocol};
 
 /// The most keys of one request. The next one is sent when half as many are left.
 pub(crate) const BATCH: usize = 500;
@@ -73,18 +73,18 @@ impl Kms {
         })
     }
 
-    /// Proves that the KMS knows a key, and wraps keys with it for this server. Returns its cipher.
+    /// Proves that the KMS knows a key, and wraps keys with it for this server.
     ///
     /// The key may have been deleted or replaced, so an answer empties its stock.
-    pub async fn check(&self, name: &str) -> Result<String, Error> {
-        let cipher = self.cipher(name).await?;
+    pub async fn check(&self, name: &str) -> Result<Metadata, Error> {
+        let metadata = self.metadata(name).await?;
         if let Some(stock) = self.stocks.lock().get_mut(name) {
             stock.keys.clear();
             stock.failure = None;
         }
-        let cipher = cipher.ok_or_else(|| Error::UnknownKey(name.to_owned()))?;
+        let metadata = metadata.ok_or_else(|| Error::UnknownKey(name.to_owned()))?;
         self.generate(name, 1).await?;
-        Ok(cipher)
+        Ok(metadata)
     }
 
     /// Whether the last refill for this key has failed.
@@ -130,7 +130,7 @@ impl Kms {
         self.batch.store(next_batch(count, start.elapsed(), result.is_ok()), Ordering::Relaxed);
         // For an unknown key, the KMS answers with an internal error.
         if matches!(result, Err(Error::Unavailable(_)))
-            && timeout_at(Instant::now() + PAUSE, self.cipher(&name)).await == Ok(Ok(None))
+            && timeout_at(Instant::now() + PAUSE, self.metadata(&name)).await == Ok(Ok(None))
         {
             result = Err(Error::UnknownKey(name.clone()));
         }
@@ -147,12 +147,12 @@ impl Kms {
         }
     }
 
-    async fn cipher(&self, name: &str) -> Result<Option<String>, Error> {
+    async fn metadata(&self, name: &str) -> Result<Option<Metadata>, Error> {
         // A URL cannot contain these names.
         if matches!(name, "" | "." | "..") {
             return Ok(None);
         }
-        self.hosts.ask(&protocol::metadata_path(name), protocol::cipher).await
+        self.hosts.ask(&protocol::metadata_path(name), protocol::metadata).await
     }
 
     async fn generate(&self, name: &str, count: usize) -> Result<Vec<WrappedKey>, Error> {

@@ -7,7 +7,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use crate::{Error, WrappedKey};
+use crate::{Error, Metadata, WrappedKey};
 
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_');
 /// Both ciphers have blocks of this size.
@@ -43,12 +43,13 @@ pub(crate) fn failure(http::Error { status, message, .. }: http::Error) -> Error
     }
 }
 
-/// Returns the cipher of a key; `None`: the KMS does not know the key.
-pub(crate) fn cipher(answer: &str) -> Result<Option<String>, String> {
+/// `None`: the KMS does not know the key.
+pub(crate) fn metadata(answer: &str) -> Result<Option<Metadata>, String> {
     let fields: Map<String, Value> = serde_json::from_str(answer).map_err(unreadable)?;
+    let created_ms = fields.get("created").and_then(Value::as_i64);
     match fields.get("cipher").and_then(Value::as_str) {
         None if !fields.is_empty() => Err("the answer names no cipher".into()),
-        cipher => Ok(cipher.map(str::to_owned)),
+        cipher => Ok(cipher.map(|name| Metadata { cipher: name.into(), created_ms })),
     }
 }
 

@@ -124,7 +124,7 @@ async fn a_failure_names_its_cause_and_is_repeated_only_after_a_pause() {
     assert!(kms.is_failing("gone") && !kms.is_failing("k"));
     assert_eq!(kms.check("gone").await, Err(Error::UnknownKey("gone".into())));
     assert!(matches!(kms.check("denied").await, Err(Error::Refused(_))));
-    assert_eq!(kms.check("k").await.unwrap(), "AES/CTR/NoPadding");
+    assert_eq!(kms.check("k").await.unwrap().cipher, "AES/CTR/NoPadding");
 }
 
 #[tokio::test(start_paused = true)]
@@ -166,5 +166,5 @@ fn names_are_escaped_and_unusable_answers_are_errors() {
     for wrong in [read("", good, good), read("k@1", "AAAA", good), read("k@1", good, ""), empty] {
         assert_eq!(wrong, Err("the answer has no valid keys".into()));
     }
-    assert_eq!(protocol::cipher(r#"{"a": 1}"#), Err("the answer names no cipher".into()));
+    assert_eq!(protocol::metadata(r#"{"a": 1}"#), Err("the answer names no cipher".into()));
 }

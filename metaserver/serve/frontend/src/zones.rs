@@ -41,7 +41,7 @@ pub async fn zone_key(backend: &dyn Backend, name: String) -> Result<ZoneKey, Fs
         let message = "Must specify a key name when creating an encryption zone";
         return Err(FsError::new(ErrorKind::Io, message));
     }
-    let suite = match &*kms.check(&name).await.map_err(kms_error)? {
+    let suite = match &*kms.check(&name).await.map_err(kms_error)?.cipher {
         "AES/CTR/NoPadding" => zones::AES_CTR,
         "SM4/CTR/NoPadding" => zones::SM4_CTR,
         other => {

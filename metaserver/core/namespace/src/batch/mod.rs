@@ -264,6 +264,9 @@ impl<'a, R: Rows + ?Sized> Batch<'a, R> {
             Op::MoveIn(op) => self.change_move(op),
             Op::Follow(edits) => self.follow(edits),
             Op::Policies(op) => self.change_policies(op),
+            Op::RecordKeyDates(dates) => {
+                self.if_allowed(Action::Maintain, |batch| batch.record_key_dates(dates))
+            }
             Op::MoveOut(op) => self.change_move_out(op),
             Op::MakeRoom { image, max_rows } => {
                 self.if_allowed(Action::Import, |batch| batch.make_room(image, *max_rows))

@@ -11,7 +11,7 @@ use super::kinds::{Kind, Scope};
 use crate::blocks::FileBlock;
 use crate::erasure_coding::PolicyTable;
 use crate::error::RowsError;
-use crate::features::{ERASURE_CODING, FULL_CHARGES};
+use crate::features::{ERASURE_CODING, FULL_CHARGES, KEY_DATES};
 use crate::inode::{Dentry, Inode};
 use crate::snapshots::Snapshot;
 use crate::snapshots::keys::{self as snapshot_keys, Section as Part};
@@ -173,6 +173,14 @@ pub(super) fn tier(row: &Input<'_>) -> Decoded {
 pub(super) fn marked_id(row: &Input<'_>) -> Decoded {
     row.id()?;
     mark(row)
+}
+
+pub(super) fn zone(row: &Input<'_>) -> Decoded {
+    if row.format.has(KEY_DATES) && row.value != Some(&keys::PRESENT) {
+        by_id::<i64>(row)
+    } else {
+        marked_id(row)
+    }
 }
 
 pub(super) fn snapshot(row: &Input<'_>) -> Decoded {

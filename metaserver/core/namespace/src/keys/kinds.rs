@@ -98,8 +98,9 @@ kinds! {
         OLD = 0x0F, "saved row", Backup(decode::saved), since SNAPSHOTS;
         /// (root, snapshot, key) -> nothing: the rows of [`OLD`] by snapshot.
         CHANGED = 0x10, "changed row", Backup(decode::changed), since SNAPSHOTS;
-        /// id -> nothing: the directories that are encryption zones, also in deleted trees.
-        ZONE = 0x11, "zone", Backup(decode::marked_id), since ZONES;
+        /// id -> nothing, or the date of its key: the directories that are encryption zones, also
+        /// in deleted trees.
+        ZONE = 0x11, "zone", Backup(decode::zone), since ZONES;
     }
     meta {
         /// Key of [`crate::state::State`].

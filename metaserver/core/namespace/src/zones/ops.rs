@@ -42,7 +42,27 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
         Ok(())
     }
 
-    /// Updates the flag and the list of zones, after an xattr was set or removed.
+    /// Applies [`crate::Op::RecordKeyDates`].
+    pub(crate) fn record_key_dates(&mut self, dates: &[(u64, i64)]) -> Result<Reply, Failure> {
+        for (zone, created_ms) in dates {
+            let key = keys::zone(*zone);
+            if self.overlay.raw(&key)? == Some(keys::PRESENT) {
+                self.overlay.set_raw(&key, Some(keys::encode(created_ms)?))?;
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    /// Gives a new zone the date of the key of the zone that it replaces.
+    pub(crate) fn copy_key_date(&mut self, from: u64, to: u64) -> Result<(), RowsError> {
+        match self.overlay.raw(&keys::zone(from))?.filter(|row| *row != keys::PRESENT) {
+            Some(row) => self.overlay.set_raw(&keys::zone(to), Some(row)),
+            None => Ok(()),
+        }
+    }
+
+    /// Updates the flag and the list of zones, after an xattr was set or removed. A zone whose
+    /// xattr is set again forgets the date of its key, and so accepts the present key of the KMS.
     pub(crate) fn xattr_changed(
         &mut self,
         id: u64,

@@ -107,6 +107,16 @@ impl<R: Rows + ?Sized> View<'_, R> {
         Ok(ZonePage { zones, next: None })
     }
 
+    /// When the key of a zone was created, as the KMS has told the leader at first.
+    ///
+    /// # Errors
+    /// If the row cannot be read.
+    pub fn key_date(&self, zone: u64) -> Result<Option<i64>, RowsError> {
+        let key = keys::zone(zone);
+        let value = self.rows.get(&key)?.filter(|value| *value != keys::PRESENT);
+        value.map(|value| keys::decode(&key, &value)).transpose()
+    }
+
     fn zone_ids(&self, after: u64, limit: usize) -> Result<Vec<u64>, RowsError> {
         let mut ids = Vec::new();
         self.scan_while(&[table::ZONE], &keys::zone(after.saturating_add(1)), |key, _| {

@@ -232,6 +232,36 @@ fn a_raw_copy_is_readable_and_keeps_its_keys() {
 }
 
 #[test]
+fn from_format_7_on_a_zone_keeps_the_first_date_of_its_key_until_its_xattr_is_set_again() {
+    let undelete = Some(UndeleteSettings { retention_hours: Hours::whole(1) });
+    let fs = &mut with_zones(Settings { undelete, ..Settings::default() });
+    let paths = ["/d", "/d/z", "/d/z/inner"];
+    let id = |fs: &Fs, path| fs.status(path).unwrap().inode;
+    let dates = |fs: &Fs| paths.map(|path| fs.view().key_date(id(fs, path)).unwrap());
+    let ids = [id(fs, "/d"), id(fs, "/d/z/inner")];
+    let record = |date| Op::RecordKeyDates(ids.map(|id| (id, date)).into());
+    assert!(fs.apply(record(16)).is_err());
+    fs.apply(Op::RaiseFormat(Format::V7)).unwrap();
+    fs.apply(record(17)).unwrap();
+    fs.apply(record(18)).unwrap();
+    assert_eq!(dates(fs), [None, None, Some(17)]);
+
+    let mut imported = Fs::formed(Some(Format::V7), Settings::default());
+    imported.import(fs);
+    assert_eq!(dates(&imported), dates(fs));
+
+    fs.must(delete("/d", true));
+    let path = Some("/d/z/inner/f".to_owned());
+    let back = Undelete { id: 1, path: path.clone(), target: path, create_parents: true };
+    fs.must(Mutation::Undelete(back));
+    assert_eq!(dates(fs), [None, None, Some(17)]);
+
+    fs.must(set_key("/d/z/inner", Kind::Directory, zone_key("two").to_xattr()));
+    assert_eq!(dates(fs), [None; 3]);
+    check_rows(&fs.rows);
+}
+
+#[test]
 fn from_format_7_on_only_a_closed_empty_file_takes_another_key() {
     let fs = &mut blocks::with_pool();
     fs.apply(Op::RaiseFormat(Format::V7)).unwrap();

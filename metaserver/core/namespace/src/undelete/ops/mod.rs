@@ -110,6 +110,7 @@ impl<R: Rows + ?Sized> Batch<'_, R> {
             if original.is_zone() {
                 let value = self.key_value(original)?;
                 self.make_zone(chain_ids[index], &made.path_of(index), value)?;
+                self.copy_key_date(original.id, chain_ids[index])?;
             }
             if let scheme @ Some(_) = original.scheme() {
                 self.store_scheme(chain_ids[index], &made.path_of(index), scheme)?;

@@ -60,6 +60,10 @@ class ZonesTest {
     return client.write(path, markers.make(path));
   }
 
+  private static String logOfLeader() throws Exception {
+    return Files.readString(new File(SERVERS.directory, SERVERS.leader() + ".log").toPath());
+  }
+
   private void writeAndRead(String path) throws Exception {
     client.expect(path, write(path));
   }
@@ -307,15 +311,27 @@ class ZonesTest {
 
   @Test
   @Order(5)
-  void aDeletedKeyIsAProblem() throws Exception {
+  void aDeletedKeyIsAProblemThatANewKeyWithItsNameDoesNotEnd() throws Exception {
     kms.key("create doomed");
     client.createZone("/keyless", "doomed");
     assertThat(SERVERS.metactl("status")).contains("Health").doesNotContain("doomed");
+    eventually(() -> assertThat(logOfLeader()).containsPattern("recorded the date.*doomed"));
     kms.key("delete doomed -f");
     // A new leader checks the keys at once.
     SERVERS.failOver();
     eventually(() ->
         assertThat(SERVERS.metactl("status -o json")).contains("ZoneKeyMissing", "doomed"));
+
+    kms.key("create doomed");
+    eventually(() -> assertThat(SERVERS.metactl("status")).contains("another key named doomed"));
+    SERVERS.failOver();
+    eventually(() -> assertThat(SERVERS.metactl("status")).contains("another key named doomed"));
+
+    // The runbook's way to accept the key.
+    Path zone = new Path(RAW + "/keyless");
+    String xattr = "raw.hdfs.crypto.encryption.zone";
+    client.fs.setXAttr(zone, xattr, client.fs.getXAttr(zone, xattr));
+    eventually(() -> assertThat(SERVERS.metactl("status")).doesNotContain("doomed"));
   }
 
   @Test
