@@ -32,7 +32,7 @@ async fn set(cluster: &Cluster, backup: BackupSettings) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn give_up_history(cluster: &Cluster) -> anyhow::Result<()> {
+pub async fn give_up_history(cluster: &Cluster) -> anyhow::Result<()> {
     let (mut backup, none) = (backup_of(cluster).await?, Some(Hours::whole(0)));
     (backup.retention_hours, backup.replaced_backup_retention_hours) = (none, 0);
     backup.blocks.iter_mut().for_each(|blocks| blocks.retention_hours = none);

@@ -9,6 +9,7 @@ mod backup_commands;
 mod backup_move;
 mod bad_input;
 mod block_ids;
+mod claims;
 mod clocks;
 mod cold_reads;
 mod crash;

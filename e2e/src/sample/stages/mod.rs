@@ -23,7 +23,7 @@ use metafs_namespace::features::{COMPLETE_TIME, GIVEN_UP};
 use serde_json::Value;
 
 pub use self::complete::{restore_complete_time, restore_latest};
-pub use self::copies::continue_backup;
+pub use self::copies::{continue_backup, continue_changed_backup};
 pub use self::damage::recall_damage;
 pub use self::media::{Medium, open};
 pub(super) use self::moves::{hdfs_sample, take_over};

@@ -82,7 +82,7 @@ impl Buckets {
         client.ok_or_else(|| StoreErrorKind::Rejected.error("the store has changed"))
     }
 
-    pub(crate) fn bucket(&self, place: &BlockPlace) -> Result<Arc<dyn Bucket>, StoreError> {
+    pub fn bucket(&self, place: &BlockPlace) -> Result<Arc<dyn Bucket>, StoreError> {
         Ok(self.connect(place)?.0)
     }
 

@@ -6,10 +6,12 @@ use anyhow::{Context as _, Error, ensure};
 use metafs_backup::BlockObjects;
 use metafs_backup::objects::Requests;
 use metafs_backup_stores::{Bucket, Stores, delete_borrowed_note, delete_era, era_path};
+use metafs_block_store::homes::objection;
 use metafs_namespace::settings::{Identity, Location};
 
 use super::locate::Located;
 use super::retry::{count_deleted, retry};
+use crate::render::visible;
 
 /// Checks that the user has asked for the deletion of the objects, if there are any.
 pub fn confirm(objects: Option<&BlockObjects>, with_blocks: bool) -> anyhow::Result<()> {
@@ -54,9 +56,16 @@ pub async fn delete(located: &Located, objects: &BlockObjects) -> anyhow::Result
         );
         return Ok(());
     };
+    let mut own = Vec::new();
+    for era in eras {
+        match objection(&bucket, &prefix, *era, backup).await? {
+            Some(reason) => eprintln!("warning: {}", visible(&reason)),
+            None => own.push(*era),
+        }
+    }
     retry(&bucket, async |retrier, progress| {
         let deleted = count_deleted(retrier, progress);
-        for era in eras {
+        for era in &own {
             delete_era(&*bucket, era_path(&prefix, *era), retrier, &deleted).await;
         }
         delete_borrowed_note(&*bucket, &Requests::new(bucket.clone()), &prefix).await;

@@ -1,4 +1,4 @@
-//! The small objects that tell a store from its copy, and give a copy one owner.
+//! The small objects that tell a store from its copy.
 //!
 //! Two addresses lead to one store if an object that is written through the first appears at once
 //! through the second. Each such object has a name of its own, so the store needs neither
@@ -14,7 +14,6 @@ use metafs_backup_stores::{Bucket, era_path};
 use metafs_namespace::block_backup::StoreComparison;
 use metafs_namespace::settings::BlockPlace;
 use tokio::time::timeout;
-use xxhash_rust::xxh3::xxh3_64;
 
 use crate::client::{Buckets, PAGE, SHORT_RETRY_TIME};
 
@@ -61,7 +60,7 @@ impl Marker {
     }
 }
 
-fn requests(bucket: Arc<dyn Bucket>) -> Requests {
+pub(super) fn requests(bucket: Arc<dyn Bucket>) -> Requests {
     Requests::new(bucket).retrying(SHORT_RETRY_TIME)
 }
 
@@ -85,36 +84,12 @@ impl EraDirectory {
         send(|| self.bucket.directories(self.path.clone())).await
     }
 
-    async fn list(&self, start: &str) -> Result<Vec<Entry>, StoreError> {
+    pub async fn list(&self, start: &str) -> Result<Vec<Entry>, StoreError> {
         send(|| self.bucket.list(self.full_name(start), None, PAGE)).await
     }
 
     pub async fn exists(&self) -> Result<bool, StoreError> {
         Ok(!self.directories().await?.is_empty() || !self.list("").await?.is_empty())
-    }
-
-    /// Claims the era for a `backup`. Returns false if another backup has claimed it, except for
-    /// its `former` owners. Each claimant writes before it lists, so of two concurrent ones at most
-    /// one succeeds.
-    pub async fn claim(&self, backup: &str, former: &[String]) -> Result<bool, StoreError> {
-        let name = |backup: &str| format!("claim-{:016x}", xxh3_64(backup.as_bytes()));
-        let own = name(backup);
-        let mut known = Vec::from_iter(former.iter().map(|backup| self.full_name(&name(backup))));
-        known.push(self.full_name(&own));
-        // In a directory, an interrupted write leaves a file with a longer name.
-        let is_known = |entry: &Entry| known.iter().any(|name| entry.name.starts_with(name));
-        let before = self.list("claim-").await?;
-        let is_free = before.iter().all(is_known);
-        if !is_free || before.iter().any(|entry| entry.name == self.full_name(&own)) {
-            return Ok(is_free);
-        }
-        let requests = requests(self.bucket.clone());
-        requests.put(&self.full_name(&own), format!("{backup}\n").into()).await?;
-        let is_alone = self.list("claim-").await?.iter().all(is_known);
-        if !is_alone {
-            requests.delete(&[self.full_name(&own)]).await.ok();
-        }
-        Ok(is_alone)
     }
 }
 

@@ -3,9 +3,11 @@
 //! The *home* of an era is its place together with the backup that may delete its objects.
 //!
 //! - [`Examination`]: finds the eras that a cluster can adopt, with the help of `markers`.
+//! - `claims`: give the eras in a copy one owner.
 //! - `original`: reads from a former place what the copy lacks.
 //! - [`count_former`]: counts the objects that stay behind.
 
+mod claims;
 mod examination;
 mod leftovers;
 mod markers;
@@ -13,6 +15,7 @@ mod original;
 #[cfg(test)]
 mod tests;
 
+pub use claims::{foreign_claims, objection, refuse_claim};
 pub use examination::{Examination, Finding};
 pub use leftovers::{Leftovers, count_former};
 pub use markers::{Marker, compare, compare_backups};

@@ -10,8 +10,10 @@ use metafs_namespace::settings::{
 };
 use tempfile::TempDir;
 
-use super::markers::judge;
-use super::{Examination, Finding, compare_backups, count_former};
+use super::markers::{EraDirectory, judge};
+use super::{
+    Examination, Finding, compare_backups, count_former, foreign_claims, objection, refuse_claim,
+};
 use crate::Buckets;
 
 const ERA: &str = "p/blocks/000000000000000a";
@@ -184,6 +186,39 @@ async fn only_one_backup_adopts_a_copy_and_its_own_copy_leaves_the_original_alon
     let home = site.view("second", "copy").1.home();
     site.era.move_to(home, false);
     assert_eq!(site.examine("new", "third", "first").await, "stays away");
+}
+
+#[tokio::test]
+async fn an_original_refuses_the_claim_of_a_backup_that_takes_its_store_for_a_copy() {
+    for (store, is_refused) in [("copy", false), ("alias", true)] {
+        let (site, buckets) = (Site::new("table"), Buckets::new(None));
+        let ((eras, original), (_, adopter)) = (site.view("table", "first"), site.view("b", store));
+        let directory = EraDirectory::new(&buckets, &adopter.place, 10).unwrap();
+        assert!(directory.claim(&adopter.backup, &[]).await.unwrap());
+        for claim in foreign_claims(&buckets, &eras, &original).await.unwrap() {
+            refuse_claim(&buckets, &original, &claim).await.unwrap();
+        }
+        assert!(foreign_claims(&buckets, &eras, &original).await.unwrap().is_empty());
+
+        let is_kept = async |backup| objection(&directory.bucket, "p", 10, backup).await.unwrap();
+        assert_eq!(is_kept(&adopter.backup).await.is_some(), is_refused, "{store}");
+        assert_eq!(is_kept(&original.backup).await, None);
+        assert_eq!(directory.claim("a successor", &[]).await.unwrap(), is_refused);
+    }
+}
+
+#[tokio::test]
+async fn an_owner_refuses_neither_its_own_claim_nor_that_of_a_former_owner() {
+    let (mut site, buckets) = (Site::new("table"), Buckets::new(None));
+    for namespace in ["second", "third"] {
+        let home = site.view(namespace, "copy").1.home();
+        let directory = EraDirectory::new(&buckets, &home.place, 10).unwrap();
+        assert!(directory.claim(&home.backup, &[site.era.backup.clone()]).await.unwrap());
+        site.era.move_to(home, false);
+    }
+    let (eras, owned) = site.view("third", "copy");
+    assert_eq!(owned.eras, [10]);
+    assert!(foreign_claims(&buckets, &eras, &owned).await.unwrap().is_empty());
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use anyhow::{Context as _, ensure};
 use metafs_backup::new_address::{self, is_unused};
 use metafs_backup::{Contents, StoreError, StoreErrorKind, kept_history};
 use metafs_backup_stores::{delete_borrowed_note, delete_era, era_path};
-use metafs_block_store::homes::{compare, compare_backups};
+use metafs_block_store::homes::{compare, compare_backups, objection};
 use metafs_namespace::backup::moves::MoveStep;
 use metafs_namespace::block_backup::StoreComparison;
 use metafs_namespace::settings::BackupSettings;
@@ -273,6 +273,10 @@ impl Move<'_> {
         let deleted = self.counter(&access, place.to_string());
         let mut line = format!("Deleted the blocks in {place}.");
         for name in names {
+            if let Some(reason) = objection(&bucket, &place.prefix, name, &home.backup).await? {
+                line = format!("Not all blocks are deleted: {reason}.");
+                continue;
+            }
             let path = era_path(&place.prefix, name);
             // After an adoption, these may be the very objects of the present backup.
             let is_adopted = present.eras.contains(&name) || eras.own().any(|era| era.name == name);

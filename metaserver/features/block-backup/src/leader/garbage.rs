@@ -17,6 +17,7 @@ use tokio::sync::OnceCell;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::claims::{self, Adopted};
 use super::marked_objects::MarkedObjects;
 use super::{saved_checks, sweep};
 use crate::state::{BlockBackupState, GarbageReport, Member};
@@ -65,21 +66,25 @@ fn owned(member: &Member) -> Option<BlockObjects> {
 }
 
 async fn run(member: Member) {
+    tokio::join!(collect(&member), claims::defend(&member));
+}
+
+async fn collect(member: &Member) {
     let mut schedule = Schedule::default();
     let mut not_before = Instant::now();
     loop {
         sleep(IDLE_PAUSE).await;
-        let Some(blocks) = owned(&member).filter(|blocks| !blocks.eras.is_empty()) else {
+        let Some(blocks) = owned(member).filter(|blocks| !blocks.eras.is_empty()) else {
             continue;
         };
-        let is_requested = std::mem::take(&mut published(&member).is_requested);
+        let is_requested = std::mem::take(&mut published(member).is_requested);
         if !is_requested && Instant::now() < not_before {
             continue;
         }
         schedule.must_search |= is_requested;
-        let result = schedule.step(&member, &blocks).await;
+        let result = schedule.step(member, &blocks).await;
         let now = Instant::now();
-        let mut report = published(&member);
+        let mut report = published(member);
         let since = report.error.take().map_or(now, |(_, since)| since);
         report.counts = schedule.collector.counts();
         not_before = now;
@@ -94,6 +99,7 @@ async fn run(member: Member) {
 #[derive(Default)]
 struct Schedule {
     collector: Collector,
+    adopted: Adopted,
     must_search: bool,
     /// The lineage of the last pass, if that has succeeded, and the time of the last search.
     last: Option<(u64, i64)>,
@@ -107,10 +113,12 @@ struct Schedule {
 impl Schedule {
     async fn step(&mut self, member: &Member, blocks: &BlockObjects) -> Result<(), StoreError> {
         let buckets = &member.server.block_backup().buckets;
+        if self.adopted.is_provisional(member, blocks)? {
+            return Ok(());
+        }
         let horizon = blocks.horizon;
-        let clients = blocks.eras.iter().map(|era| buckets.client(&blocks.place, *era));
-        let clients = clients.collect::<Result<Vec<_>, _>>()?;
-        let Some(newest) = clients.last() else { return Ok(()) };
+        let Some(newest) = blocks.eras.last() else { return Ok(()) };
+        let newest = buckets.client(&blocks.place, *newest)?;
         let last = self.last.take().filter(|(lineage, _)| *lineage == horizon.lineage);
         let mut searched_ms = match last {
             Some((_, time_ms)) => time_ms,
@@ -132,11 +140,18 @@ impl Schedule {
         let oldest_pin = upload.pins.first().copied();
         let is_released = self.collector.counts().is_pinned && oldest_pin != self.oldest_pin;
         if self.must_search || is_reached || is_released || last.is_none() {
+            let (mut allowed, mut refused) = (Vec::new(), None);
+            for era in &blocks.eras {
+                match self.adopted.objection(member, blocks, *era).await? {
+                    Some(error) => refused = Some(error),
+                    None => allowed.push(buckets.client(&blocks.place, *era)?),
+                }
+            }
             self.oldest_pin = oldest_pin;
             let marked = self.must_search.then(OnceCell::new);
-            let owner = Owner { member, blocks, pins: upload.pins, marked };
+            let owner = Owner { member, blocks, adopted: &self.adopted, pins: upload.pins, marked };
             let before = saved_checks::count_uploads(member);
-            let result = self.collector.pass(&clients, &owner, horizon, self.must_search).await;
+            let result = self.collector.pass(&allowed, &owner, horizon, self.must_search).await;
             let waiting = waiting_bytes(member);
             let uploaded = saved_checks::count_uploads(member).saturating_sub(before);
             let is_whole = self.must_search && result.is_ok();
@@ -149,6 +164,7 @@ impl Schedule {
             findings.object_bytes =
                 size_after(findings.object_bytes, self.collector.counts(), uploaded, is_whole);
             result?;
+            refused.map_or(Ok(()), Err)?;
         }
         if self.must_search {
             searched_ms = now_ms();
@@ -196,6 +212,7 @@ fn size_after(known: Option<u64>, pass: Counts, uploaded: u64, is_whole: bool) -
 struct Owner<'a> {
     member: &'a Member,
     blocks: &'a BlockObjects,
+    adopted: &'a Adopted,
     pins: Vec<ObjectPin>,
     /// A search scans the marks once, when the store has listed the first objects.
     marked: Option<OnceCell<Arc<MarkedObjects>>>,
@@ -216,6 +233,10 @@ impl Namespace for Owner<'_> {
         mut objects: Vec<Piece>,
     ) -> BoxFuture<'_, Result<(Vec<Piece>, u64), StoreError>> {
         Box::pin(async move {
+            // A pass can take long, and the former owner may have been down at its start.
+            if let Some(error) = self.adopted.objection(self.member, self.blocks, era).await? {
+                return Err(error);
+            }
             let marked = match &self.marked {
                 Some(cell) => Arc::clone(cell.get_or_try_init(|| scan_marks(self.member)).await?),
                 None => Arc::<MarkedObjects>::default(),

@@ -13,6 +13,7 @@
 
 mod archiving;
 mod checks;
+mod claims;
 pub(crate) mod dispatch;
 pub(crate) mod drain;
 mod drain_point;

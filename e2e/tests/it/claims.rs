@@ -1,0 +1,77 @@
+//! Two backups that use one bucket under two names do not delete each other's objects.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+use metafs_admin_api::Format;
+use metafs_e2e::cluster::{TIMEOUT, with_stopped_cluster};
+use metafs_e2e::sample::stages;
+use metafs_e2e::wait::eventually;
+use serde_json::{Value, json};
+
+use crate::backup_move::give_up_history;
+use crate::samples::{one_server, sample};
+
+/// The era of the sample, one of its objects, and its only garbage.
+const ERA: &str = "sample/blocks/6fda448acd4e5d1e";
+const NEEDED: &str = "01/1073741825-1001-67584";
+const GARBAGE: &str = "07/1073741831-1007-900";
+
+/// Copies the namespace's backup and the blocks into two stores, so that another backup adopts the
+/// blocks.
+fn separate(dir: &Path, backup: &mut Value) -> anyhow::Result<()> {
+    let mut copy = std::process::Command::new("cp");
+    ensure!(copy.args(["-r", "objects", "namespace"]).current_dir(dir).status()?.success());
+    fs::create_dir_all(dir.join("bucket/sample"))?;
+    fs::rename(dir.join("namespace/sample/blocks"), dir.join("bucket/sample/blocks"))?;
+    backup["directory"] = json!({"path": dir.join("namespace")});
+    backup["blocks"]["directory"] = json!({"path": dir.join("bucket")});
+    Ok(())
+}
+
+fn own_claim(era: &Path) -> anyhow::Result<PathBuf> {
+    let is_claim = |entry: &fs::DirEntry| entry.file_name().to_string_lossy().starts_with("claim-");
+    Ok(fs::read_dir(era)?.flatten().find(is_claim).context("the era has no claim")?.path())
+}
+
+/// The test writes the objects of the other backup, so that one cluster plays both parts.
+#[tokio::test]
+async fn an_owner_refuses_a_foreign_claim_and_deletes_nothing_while_its_own_is_refused() {
+    with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 12, async |cluster| {
+        stages::continue_changed_backup(cluster, &sample(5), separate).await?;
+        let dir = cluster.server(0).dir();
+        let era = dir.join("bucket").join(ERA);
+        let objection = format!("{}-refused", own_claim(&era)?.display());
+        fs::write(&objection, "")?;
+        fs::write(era.join("claim-0000000000000001"), "")?;
+        give_up_history(cluster).await?;
+
+        eventually("the objection to the foreign claim", TIMEOUT * 2, async || {
+            Ok(era.join("claim-0000000000000001-refused").exists().then_some(()))
+        })
+        .await?;
+        eventually("the report of the own refused claim", TIMEOUT * 3, async || {
+            let log = fs::read_to_string(cluster.server(0).log_file())?;
+            Ok(log.contains("is no copy").then_some(()))
+        })
+        .await?;
+        ensure!(era.join(GARBAGE).exists());
+
+        fs::remove_file(&objection)?;
+        eventually("the deletion of the garbage", TIMEOUT * 3, async || {
+            Ok((!era.join(GARBAGE).exists()).then_some(()))
+        })
+        .await?;
+
+        fs::write(&objection, "")?;
+        let id = cluster.server(0).status().await?.cluster_id.context("no cluster id")?;
+        let store = dir.join("namespace/sample").display().to_string();
+        let delete =
+            ["backup", "delete", &id, "--store", &store, "--with-blocks", "--owner-is-alive"];
+        cluster.metactl_ok(delete).await?;
+        ensure!(era.join(NEEDED).exists());
+        Ok(())
+    })
+    .await;
+}
