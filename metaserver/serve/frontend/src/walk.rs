@@ -52,20 +52,24 @@ impl Entry {
     /// It leaves accepted losses out.
     pub fn lost_blocks<'a>(&'a self, datanodes: &'a Datanodes) -> impl Iterator<Item = Block> + 'a {
         let now = Instant::now();
-        // A client may append to the last block of a file in a snapshot.
-        let is_appended_to = self.blocks.last().is_some_and(FileBlock::is_being_written);
-        let recent = if self.status.under_construction { 2 } else { is_appended_to.into() };
-        let (settled, recent) = self.blocks.split_at(self.blocks.len().saturating_sub(recent));
+        let open = if self.status.under_construction { 2 } else { 0 };
+        let first_open = self.blocks.len().saturating_sub(open);
+        let blocks = move |is_recent: bool| {
+            // A client may append to any block of a file in a snapshot.
+            let all = self.blocks.iter().enumerate();
+            all.filter(move |(at, own)| is_recent == (*at >= first_open || own.is_being_written()))
+                .map(|(_, own)| own)
+        };
         let is_lost = move |stored: &&FileBlock| {
             let health = datanodes.health(*stored, self.status.replication, now);
             health.in_service + health.leaving < crate::needed_replicas(stored)
                 && !datanodes.is_in_store(stored)
                 && !stored.has_accepted_loss()
         };
-        let settled = settled.iter().filter(is_lost);
+        let settled = blocks(false).filter(is_lost);
         // A new leader counts a block as missing only after it has checked all others too.
         // The replicas are counted last, because a report may arrive between the tests.
-        let recent = recent.iter().filter(move |last| {
+        let recent = blocks(true).filter(move |last| {
             datanodes.is_recent_block_missing(last.block.id)
                 || (!last.is_being_written() && !datanodes.is_finishing(last, now) && is_lost(last))
         });

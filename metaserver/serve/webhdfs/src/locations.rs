@@ -70,13 +70,7 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         });
         let TokenProto { identifier, password, kind, service } = token.unwrap_or_default();
         let token = Token { identifier, password, kind, service }.to_url();
-        LocatedBlock {
-            offset: *offset,
-            block: file_end::clip(&file, *offset, block),
-            hosts,
-            is_corrupt,
-            token,
-        }
+        LocatedBlock { offset: *offset, block: file.clip(*offset, block), hosts, is_corrupt, token }
     };
     let located = LocatedFile {
         pool: pool.as_deref().unwrap_or(INLINE_POOL),

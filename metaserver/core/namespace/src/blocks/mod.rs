@@ -17,6 +17,7 @@ pub mod roster;
 pub(crate) mod scan;
 mod view;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -290,9 +291,12 @@ pub struct FileBlocks {
     /// Length of the file without a block that is being written.
     pub length: u64,
     pub under_construction: bool,
-    /// With the offset of each. In a snapshot, the last one may be longer than the file, and even
-    /// be written.
+    /// With the offset of each. A snapshot has their present rows, because replicas are found by
+    /// those. So readers get only what [`Self::clip`] returns.
     pub blocks: Vec<(u64, FileBlock)>,
+    /// By offset, the lengths in a snapshot of the blocks that the live file has appended to since.
+    /// After a truncation, that can be any block of the snapshot.
+    pub appended: BTreeMap<u64, u64>,
     /// The last block of the file, if it has blocks.
     pub last: Option<(u64, FileBlock)>,
     /// See [`crate::inode::Inode::encryption`]. A query by inode id does not set it.
@@ -300,6 +304,17 @@ pub struct FileBlocks {
 }
 
 impl FileBlocks {
+    /// Returns the part of the block at `offset` that belongs to this file.
+    #[inline]
+    pub fn clip(&self, offset: u64, stored: &FileBlock) -> Block {
+        let limit = match self.appended.get(&offset) {
+            Some(length) => *length,
+            None if self.under_construction => u64::MAX,
+            None => self.length.saturating_sub(offset),
+        };
+        Block { length: stored.block.length.min(limit), ..stored.block }
+    }
+
     /// Whether the file has content, and the namespace stores it.
     pub fn has_inline_content(&self) -> bool {
         self.layout.is_inline() && self.length > 0

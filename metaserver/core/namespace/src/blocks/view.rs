@@ -1,5 +1,6 @@
 //! Looks up the blocks of files.
 
+use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
 
 use bytes::Bytes;
@@ -291,6 +292,7 @@ impl<R: Rows + ?Sized> View<'_, R> {
             length: file.length,
             under_construction: file.lease.is_some(),
             blocks: Vec::new(),
+            appended: BTreeMap::new(),
             encryption: inode.encryption.clone(),
             last: None,
         };

@@ -294,8 +294,8 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
 
     /// Adds the blocks that overlap `start..end` of a file in a snapshot.
     ///
-    /// Each is the present row of its block, so that its replicas can be found. The last one may
-    /// have grown since.
+    /// Each is the present row of its block, so that its replicas can be found. It may have grown
+    /// since.
     pub(crate) fn add_snapshot_blocks(
         &self,
         inode: &Inode,
@@ -310,14 +310,16 @@ impl<'a, R: Rows + ?Sized> View<'a, R> {
             blocks.extend((block.length > 0).then_some((first, position, block)));
             Ok(position < found.length)
         })?;
-        for (first, _, block) in
-            blocks.iter().filter(|(first, last, _)| *first < end && *last > start)
-        {
-            found.blocks.push((*first, self.present_block(block)?));
-        }
-        if let Some((first, _, block)) = blocks.last() {
-            found.last = Some((*first, self.present_block(block)?));
-        }
+        let mut locate = |(first, last, saved): &(u64, u64, Block)| {
+            let present = self.present_block(saved)?;
+            if present.block.length > saved.length || !present.is_finished() {
+                found.appended.insert(*first, found.length.min(*last).saturating_sub(*first));
+            }
+            Ok::<_, RowsError>((*first, present))
+        };
+        let wanted = blocks.iter().filter(|(first, last, _)| *first < end && *last > start);
+        found.blocks = wanted.map(&mut locate).collect::<Result<_, _>>()?;
+        found.last = blocks.last().map(locate).transpose()?;
         Ok(())
     }
 

@@ -9,7 +9,6 @@ use metafs_namespace::settings::BackupMode;
 use metafs_namespace::{ErrorKind, Failure, FsError};
 
 use crate::CommittedView;
-use crate::file_end::clip;
 
 /// Ends a file that was open at a restore with its stored bytes, if the DataNodes of its last block
 /// are gone, or if the restore is to a complete time. Returns whether it has done that.
@@ -94,21 +93,39 @@ fn restored_length(
     })
 }
 
-/// Lets a closed file end with the objects of its last block, if the replicas were appended to and
-/// then lost. The objects may still have all bytes of the file.
+/// Gives a closed file the objects of a block whose replicas were appended to and then lost. The
+/// objects may still have all bytes that the file has in it.
 pub(crate) fn fall_back_to_object(datanodes: &Datanodes, file: &mut FileBlocks) {
-    let Some((start, last)) = &file.last else { return };
-    let needed = clip(file, *start, last).length;
-    if last.striping.is_some() || (last.is_finished() && last.block.length == needed) {
-        return;
+    let last =
+        file.last.as_ref().and_then(|(start, last)| stored_part(datanodes, file, *start, last));
+    for at in 0..file.blocks.len() {
+        let (start, block) = &file.blocks[at];
+        if file.appended.contains_key(start)
+            && let Some(part) = stored_part(datanodes, file, *start, block)
+        {
+            file.blocks[at].1 = part;
+        }
     }
-    let stored = datanodes.stored_length(last);
-    let now = Instant::now();
-    let part = last.part(stored.max(needed));
-    let is_lost = || crate::locate(datanodes, last, now).iter().all(|own| !own.datanode.is_live);
-    if (stored > 0 || datanodes.is_in_store(&part)) && is_lost() {
+    if let Some(part) = last {
         replace_end(file, part.block.id, &part);
     }
+}
+
+fn stored_part(
+    datanodes: &Datanodes,
+    file: &FileBlocks,
+    start: u64,
+    block: &FileBlock,
+) -> Option<FileBlock> {
+    let needed = file.clip(start, block).length;
+    if block.striping.is_some() || (block.is_finished() && block.block.length == needed) {
+        return None;
+    }
+    let stored = datanodes.stored_length(block);
+    let now = Instant::now();
+    let part = block.part(stored.max(needed));
+    let is_lost = || crate::locate(datanodes, block, now).iter().all(|own| !own.datanode.is_live);
+    ((stored > 0 || datanodes.is_in_store(&part)) && is_lost()).then_some(part)
 }
 
 /// Replaces the last block of a file, which has this id.
@@ -140,14 +157,37 @@ mod tests {
                     length,
                     under_construction: false,
                     blocks: vec![(0, stored.clone())],
+                    appended: [].into(),
                     last: Some((0, stored.clone())),
                 };
                 fall_back_to_object(&Datanodes::default(), &mut file);
                 let (_, last) = &file.blocks[0];
                 assert_eq!(file.blocks.last(), file.last.as_ref());
                 assert_eq!(last.backed_up().is_some(), has_object);
-                assert_eq!(clip(&file, 0, last), Block { length, ..appended });
+                assert_eq!(file.clip(0, last), Block { length, ..appended });
             }
         }
+    }
+
+    #[test]
+    fn a_lost_block_in_the_middle_of_a_snapshot_is_read_from_its_object_too() {
+        let uploaded = Block { id: 1, generation_stamp: 1, length: 5 };
+        let mut grown = FileBlock::committed(Block { generation_stamp: 2, length: 9, ..uploaded });
+        grown.mark = Some(Mark::of(&uploaded, 0));
+        let last = (5, FileBlock::committed(Block { id: 2, ..uploaded }));
+        let mut file = FileBlocks {
+            encryption: None,
+            ec_policy: None,
+            layout: Layout::Replicated { replication: 1, blocks: 2 },
+            length: 10,
+            under_construction: false,
+            blocks: vec![(0, grown), last.clone()],
+            appended: [(0, 5)].into(),
+            last: Some(last),
+        };
+        fall_back_to_object(&Datanodes::default(), &mut file);
+        let (_, first) = &file.blocks[0];
+        assert!(first.backed_up().is_some());
+        assert_eq!(file.clip(0, first).length, 5);
     }
 }

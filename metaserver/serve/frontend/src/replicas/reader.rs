@@ -11,7 +11,7 @@ use metafs_namespace::{ErrorKind, FsError};
 
 use super::connector::Connector;
 use super::source::{Replicas, Source, unobtainable};
-use crate::{block_backup, file_end};
+use crate::block_backup;
 
 /// Splits a range of a group into that of each data index. A replicated block has one part.
 fn parts(striping: Option<Striping>, range: Range<u64>) -> Vec<(Option<u8>, Range<u64>)> {
@@ -56,7 +56,10 @@ impl Reader {
         while rest.start >= rest.end {
             sources.clear();
             let Some((offset, stored)) = self.blocks.next() else { return Ok(None) };
-            let within = |position: u64| position.saturating_sub(offset).min(stored.block.length);
+            // The row of a block in a snapshot may have grown beyond the start of the next one.
+            let next = self.blocks.as_slice().first().map_or(u64::MAX, |(next, _)| *next);
+            let within =
+                |position: u64| position.min(next).saturating_sub(offset).min(stored.block.length);
             (*striping, *rest) =
                 (stored.striping, within(self.range.start)..within(self.range.end));
             if rest.start < rest.end {
@@ -76,9 +79,7 @@ impl Reader {
 pub async fn checksum(connector: &Connector, file: &FileBlocks) -> Result<FileChecksum, FsError> {
     let mut all = Vec::new();
     for (offset, stored) in &file.blocks {
-        all.push(
-            block_checksum(connector, stored, file_end::clip(file, *offset, stored).length).await?,
-        );
+        all.push(block_checksum(connector, stored, file.clip(*offset, stored).length).await?);
     }
     FileChecksum::of_blocks(&all).ok_or_else(mixed_checksums)
 }

@@ -180,7 +180,7 @@ impl<'a> Blocks<'a> {
             out.bytes(1, self.locator.pool.as_bytes());
             out.number(2, stored.block.id);
             out.number(3, stored.block.generation_stamp);
-            out.number(4, file_end::clip(file, *offset, stored).length);
+            out.number(4, file.clip(*offset, stored).length);
             out.end_message(extended);
             out.number(2, *offset);
             storages.iter().for_each(|storage| out.bytes(3, storage.datanode));

@@ -76,7 +76,7 @@ impl<'a> Locator<'a> {
             true => self.tiered_block(offset, block, file.layout.replication()),
             false => self.block(offset, block),
         };
-        located.b.num_bytes = Some(file_end::clip(file, offset, block).length);
+        located.b.num_bytes = Some(file.clip(offset, block).length);
         located
     }
 

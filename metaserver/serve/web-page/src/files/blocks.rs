@@ -14,10 +14,8 @@ const LIMIT: usize = 100;
 
 /// Lists the blocks from a byte of the file on, with their DataNodes.
 pub(crate) fn of_file(at: Scope<'_, '_>, offset: u64) -> Result<Value, Failure> {
-    let all = at.view.file_blocks(at.caller, at.path, offset, u64::MAX)?.blocks;
-    // A snapshot shares its last block with the live file, which may have grown since.
-    let frozen = at.view.find(at.caller, at.path)?.filter(|it| it.snapshot().is_some());
-    let end = frozen.as_ref().map_or(u64::MAX, |file| file.usage().length);
+    let file = at.view.file_blocks(at.caller, at.path, offset, u64::MAX)?;
+    let all = &file.blocks;
     let replica = |Location { datanode, is_corrupt, index, .. }| {
         let own = datanode.registration;
         let name = format!("{}:{}", own.host_name, own.data_port);
@@ -29,8 +27,8 @@ pub(crate) fn of_file(at: Scope<'_, '_>, offset: u64) -> Result<Value, Failure> 
             "name": format!("blk_{}", stored.block.id.cast_signed()),
             "needed": if stored.is_being_written() { 1 } else { needed_replicas(stored) },
             "offset": offset,
-            "bytes": stored.block.length.min(end.saturating_sub(*offset)),
-            "open": frozen.is_none() && stored.is_being_written(),
+            "bytes": file.clip(*offset, stored).length,
+            "open": !file.appended.contains_key(offset) && stored.is_being_written(),
             "awaited": at.datanodes.awaits_replicas(Instant::now()),
             "backedUp": stored.backed_up().is_some(),
             "readFromStore": at.datanodes.is_read_from_store(stored, Instant::now()),

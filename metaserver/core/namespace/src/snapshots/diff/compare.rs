@@ -124,14 +124,15 @@ impl<'a, R: Rows + ?Sized> Comparison<'a, R> {
             }
             return Ok(false);
         }
-        // The move of an inline file to DataNodes is no change.
-        let [Some(old), Some(new)] = self.values(row)? else { return Ok(false) };
+        let [old, new] = self.values(row)?;
         if row[0] != table::BLOCK {
-            return Ok(old != new);
+            // The move of an inline file to DataNodes is no change.
+            return Ok(old.is_some() && new.is_some() && old != new);
         }
-        // A file that was truncated and appended to may have its former length again.
-        let blocks = data(row, Some(&old))?.zip(data(row, Some(&new))?);
-        Ok(blocks.is_some_and(|(old, new)| old.id != new.id && old.length > 0))
+        // A file that was truncated and appended to may have its former length again, in another
+        // block or in a longer one before this.
+        let (old, new) = (data(row, old.as_ref())?, data(row, new.as_ref())?);
+        Ok(old.is_some_and(|old| old.length > 0 && new.is_none_or(|new| new.id != old.id)))
     }
 
     /// Reports the cursor's inode as modified, once.

@@ -485,3 +485,23 @@ fn a_diff_passes_a_file_that_was_outside_the_root_during_its_truncation() {
     assert_eq!(diff_in_pages(&fs, "/r", "away", "", 100), Vec::<String>::new());
     assert_eq!(diff_in_pages(&fs, "/r", "before", "away", 100), ["M ", "- f"]);
 }
+
+#[test]
+fn an_append_after_a_truncation_does_not_lengthen_a_block_in_the_middle_of_a_snapshot() {
+    let mut fs = with_root();
+    let first = write(&mut fs, "/r/f", 700);
+    let second = write(&mut fs, "/r/g", 900);
+    fs.must(Mutation::Concat { target: "/r/f".into(), sources: vec!["/r/g".into()] });
+    fs.must(create_snapshot("/r", "s"));
+    fs.must(Mutation::Truncate { path: "/r/f".into(), length: 700 });
+    append(&mut fs, "/r/f", first, 1600);
+    assert_eq!(diff_in_pages(&fs, "/r", "s", "", 10), ["M f"]);
+
+    let parts = |length| {
+        let file = fs.view().file_blocks(&fs.hdfs(), "/r/.snapshot/s/f", 0, length).unwrap();
+        let parts = file.blocks.iter().map(|(offset, row)| (*offset, file.clip(*offset, row)));
+        Vec::from_iter(parts.map(|(offset, block)| (offset, block.id, block.length)))
+    };
+    assert_eq!(parts(u64::MAX), [(0, first.id, 700), (700, second.id, 900)]);
+    assert_eq!(parts(1), [(0, first.id, 700)]);
+}

@@ -120,13 +120,14 @@ pub fn copy_in(view: &View<'_, Decoded<'_>>, caller: &Caller, top: &str) -> Copy
                 let mut length = stored.block.length;
                 if status.snapshot.is_some() {
                     assert!(!file.under_construction && file.length == status.length, "{path}");
-                    length = length.min(file.length - start);
+                    length = file.clip(*start, stored).length;
                 }
                 node.blocks.extend((length > 0).then_some((stored.block.id, length)));
             }
             if !file.layout.is_inline() {
                 node.status.length = node.blocks.iter().map(|(_, length)| length).sum();
-                assert!(status.snapshot.is_none() || node.status.length == status.length);
+                let is_whole = status.snapshot.is_none() || node.status.length == status.length;
+                assert!(is_whole, "{path} has {} bytes in {:?}", status.length, file.blocks);
             }
         }
         copy.insert(relative, node);
@@ -163,6 +164,7 @@ pub fn diff(earlier: &Copy, later: &Copy) -> BTreeSet<String> {
         if was != is
             || attributes(old) != attributes(new)
             || old.content != new.content && old.blocks.is_empty() && new.blocks.is_empty()
+            || old.blocks.len() > new.blocks.len()
             || old.blocks.iter().zip(&new.blocks).any(|(old, new)| old.0 != new.0)
         {
             lines.insert(format!("M {path}"));

@@ -54,6 +54,7 @@ public class SnapshotTest extends ClusterTest {
     }
     writeInline("/data/inline");
     writeInline("/data/inline-deleted");
+    writeWithShortFirstBlock("/data/joined", 700);
     snapshots.take("first", files);
 
     delete("/data/deleted");
@@ -68,6 +69,8 @@ public class SnapshotTest extends ClusterTest {
     assertNotEquals(blockId("/data/.snapshot/first/cut", 1), blockId("/data/cut", 1));
     append("/data/cut", 1000);
     truncate("/data/halved", BLOCK);
+    truncate("/data/joined", 700);
+    append("/data/joined", 300);
     client.shell("-setrep 1 /data/fewer");
     client.shell("-D fs.trash.interval=60 -rm -r /data/trashed");
     client.shell("-mv /data/moved /moved");
@@ -349,6 +352,13 @@ public class SnapshotTest extends ClusterTest {
 
   private void write(String path, int length) throws IOException {
     files.put(path, client.write(path, 2, length));
+  }
+
+  private void writeWithShortFirstBlock(String path, int length) throws IOException {
+    byte[] first = client.write(path, 2, length);
+    byte[] second = client.write(path + "+", 2, 900);
+    client.fs.concat(new Path(path), new Path[] {new Path(path + "+")});
+    files.put(path, Client.concat(first, second));
   }
 
   /** A small body in the first request of WebHDFS stays on the servers. */
