@@ -1,10 +1,11 @@
 //! The servers tell a leader whose machine is lost from one that is only slow.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use metafs_admin_api::Role;
-use metafs_e2e::cluster::{Cluster, Options, SUPERUSER, TIMEOUT, with_cluster};
+use metafs_admin_api::{LearnerRequest, Role, VotersRequest};
+use metafs_e2e::cluster::{Cluster, Options, SUPERUSER, TIMEOUT, with_unformed_cluster};
 use metafs_e2e::security::{self, Authentication};
 use metafs_e2e::server::{Server, Timings};
 use metafs_e2e::wait::eventually;
@@ -16,6 +17,32 @@ const SUSPICION: &str = "the leader's machine does not answer";
 fn options() -> Options {
     let timings = Timings { election_max_ms: 600_000, ..Timings::PRODUCTION };
     Options { timings, network_namespaces: true, log_filter: "info".into(), ..Options::default() }
+}
+
+/// Forms the cluster from one server. Three voters would need an election, and with these
+/// [`options`] no second one follows if a busy machine delays the votes.
+async fn with_grown_cluster(
+    options: Options,
+    timeout: Duration,
+    test: impl AsyncFnOnce(&mut Cluster) -> anyhow::Result<()>,
+) {
+    with_unformed_cluster(options, timeout, async |cluster| {
+        cluster.form(&[0]).await?;
+        let leader = cluster.server(0).admin();
+        let mut voters = BTreeSet::from([leader.status().await?.node_id]);
+        for server in &cluster.servers()[1..] {
+            let status = server.status().await?;
+            let learner = LearnerRequest { node_id: status.node_id, member: status.own };
+            leader.add_learner(&learner).await?;
+            voters.insert(learner.node_id);
+        }
+        let request = VotersRequest { voters, expected_membership_index: None };
+        let promotes = async || Ok(Some(leader.set_voters(&request).await?));
+        eventually("three voters", TIMEOUT, promotes).await?;
+        cluster.wait_until_ready().await?;
+        test(cluster).await
+    })
+    .await;
 }
 
 struct Leadership {
@@ -75,7 +102,7 @@ async fn pause(cluster: &mut Cluster, servers: &[usize]) -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and iproute2"]
 async fn a_leader_whose_machine_is_lost_is_replaced_early_and_returns_as_a_follower() {
-    with_cluster(options(), TIMEOUT * 4, async |cluster| {
+    with_grown_cluster(options(), TIMEOUT * 4, async |cluster| {
         let before = settled(cluster).await?;
         lose_leader(cluster, &before).await?;
         cluster.network().context("there is no network")?.end_silence(before.leader).await?;
@@ -91,19 +118,23 @@ async fn a_leader_whose_machine_is_lost_is_replaced_early_and_returns_as_a_follo
 #[ignore = "needs root and iproute2"]
 async fn members_with_tls_tell_a_lost_machine_from_a_stopped_process() {
     let tls = security::Options { authentication: Authentication::None, ..Default::default() };
-    with_cluster(Options { security: Some(tls), ..options() }, TIMEOUT * 4, async |cluster| {
-        let before = settled(cluster).await?;
-        pause(cluster, &[before.leader]).await?;
-        ensure_no_suspicion(cluster, &before).await?;
-        lose_leader(cluster, &before).await
-    })
+    with_grown_cluster(
+        Options { security: Some(tls), ..options() },
+        TIMEOUT * 4,
+        async |cluster| {
+            let before = settled(cluster).await?;
+            pause(cluster, &[before.leader]).await?;
+            ensure_no_suspicion(cluster, &before).await?;
+            lose_leader(cluster, &before).await
+        },
+    )
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and iproute2"]
 async fn stopped_processes_are_not_taken_for_a_lost_machine() {
-    with_cluster(options(), TIMEOUT * 4, async |cluster| {
+    with_grown_cluster(options(), TIMEOUT * 4, async |cluster| {
         let before = settled(cluster).await?;
         for stopped in [&[before.leader][..], &before.followers, &[0, 1, 2]] {
             pause(cluster, stopped).await?;
@@ -117,7 +148,7 @@ async fn stopped_processes_are_not_taken_for_a_lost_machine() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root and iproute2"]
 async fn one_follower_that_is_cut_off_from_the_leader_causes_no_election() {
-    with_cluster(options(), TIMEOUT * 4, async |cluster| {
+    with_grown_cluster(options(), TIMEOUT * 4, async |cluster| {
         let before = settled(cluster).await?;
         let network = cluster.network().context("there is no network")?;
         let [cut_off, other] = before.followers;
@@ -139,7 +170,7 @@ async fn one_follower_that_is_cut_off_from_the_leader_causes_no_election() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root, iproute2, Python and /dev/net/tun"]
 async fn a_slow_link_that_loses_packets_causes_no_election_and_hides_no_lost_machine() {
-    with_cluster(options(), TIMEOUT * 6, async |cluster| {
+    with_grown_cluster(options(), TIMEOUT * 6, async |cluster| {
         let before = settled(cluster).await?;
         let network = cluster.network().context("there is no network")?;
         let mut link = network.degrade(Duration::from_millis(100), 0.01).await?;
@@ -166,7 +197,7 @@ async fn a_slow_link_that_loses_packets_causes_no_election_and_hides_no_lost_mac
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root, iproute2, Python and /dev/net/tun"]
 async fn heartbeats_reach_a_follower_that_has_restarted_behind_a_slow_link() {
-    with_cluster(options(), TIMEOUT * 4, async |cluster| {
+    with_grown_cluster(options(), TIMEOUT * 4, async |cluster| {
         let before = settled(cluster).await?;
         let network = cluster.network().context("there is no network")?;
         let _link = network.degrade(Duration::from_millis(100), 0.0).await?;
