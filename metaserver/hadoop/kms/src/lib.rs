@@ -32,7 +32,7 @@ pub struct WrappedKey {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Metadata {
     pub cipher: String,
-    /// By the clock of the KMS. A roll does not change it.
+    /// By the clock of the KMS. In Hadoop's KMS, a roll does not change it.
     pub created_ms: Option<i64>,
 }
 

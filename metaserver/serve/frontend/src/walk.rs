@@ -53,23 +53,20 @@ impl Entry {
     pub fn lost_blocks<'a>(&'a self, datanodes: &'a Datanodes) -> impl Iterator<Item = Block> + 'a {
         let now = Instant::now();
         let open = if self.status.under_construction { 2 } else { 0 };
-        let first_open = self.blocks.len().saturating_sub(open);
-        let blocks = move |is_recent: bool| {
-            // A client may append to any block of a file in a snapshot.
-            let all = self.blocks.iter().enumerate();
-            all.filter(move |(at, own)| is_recent == (*at >= first_open || own.is_being_written()))
-                .map(|(_, own)| own)
-        };
+        let (earlier, last) = self.blocks.split_at(self.blocks.len().saturating_sub(open));
+        // A client may append to any block of a file in a snapshot.
+        let settled = earlier.iter().filter(|stored| !stored.is_being_written());
+        let recent = earlier.iter().filter(|stored| stored.is_being_written()).chain(last);
         let is_lost = move |stored: &&FileBlock| {
             let health = datanodes.health(*stored, self.status.replication, now);
             health.in_service + health.leaving < crate::needed_replicas(stored)
                 && !datanodes.is_in_store(stored)
                 && !stored.has_accepted_loss()
         };
-        let settled = blocks(false).filter(is_lost);
+        let settled = settled.filter(is_lost);
         // A new leader counts a block as missing only after it has checked all others too.
         // The replicas are counted last, because a report may arrive between the tests.
-        let recent = blocks(true).filter(move |last| {
+        let recent = recent.filter(move |last| {
             datanodes.is_recent_block_missing(last.block.id)
                 || (!last.is_being_written() && !datanodes.is_finishing(last, now) && is_lost(last))
         });
