@@ -22,6 +22,8 @@ use crate::{BlockRisks, BlocksStatus, CopyCommand, RecoveryCommand, RepairComman
 pub(crate) struct Leadership {
     /// Raft's term. Orders are void in any other one.
     pub term: u64,
+    /// When the manager has started.
+    pub since: Option<Instant>,
     /// Whether DataNodes get commands.
     pub may_command: bool,
     /// The jumps of the manager's last view.

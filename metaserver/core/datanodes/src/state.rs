@@ -157,8 +157,9 @@ impl State {
     }
 
     /// Starts or ends a term as the leader. All earlier orders about blocks end.
-    pub fn set_term(&mut self, term: Option<u64>) {
-        self.leadership = term.map(|term| Leadership { term, ..Leadership::default() });
+    pub fn set_leadership(&mut self, leadership: Option<Leadership>) {
+        let term = leadership.as_ref().map(|own| own.term);
+        self.leadership = leadership;
         self.marks.keep(self.marks.recorded.clone());
         self.unconfirmed = BlockSet::default();
         self.reservations = Reservations::default();

@@ -1,13 +1,20 @@
 //! What both protocols ask about DataNodes.
 
-use std::time::Instant;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
+use futures::future::join_all;
 use metafs_datanodes::{Datanodes, Location, StorageKind};
 use metafs_hadoop_proto::hdfs::StorageTypeProto;
 use metafs_namespace::blocks::FileBlock;
 use metafs_namespace::{ErrorKind, FsError};
 
 use crate::backend::{Backend, Space};
+
+/// See [`await_late_report`].
+pub const LATE_REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Only so many blocks at the end of a file were written so recently that their reports are late.
+pub const LATE_BLOCKS: usize = 8;
 
 impl Space {
     /// Returns the space of the DataNodes in service, or of the server's volume if it knows none.
@@ -49,6 +56,36 @@ pub fn is_report_due(backend: &dyn Backend, block: u64) -> bool {
         stored.is_some_and(|stored| stored.block.copy_of().is_some())
     };
     backend.datanodes().awaits_first_report(block, Instant::now()) && !is_copy()
+}
+
+/// Whether this server knows too few replicas to read a block, and no object takes their place.
+pub fn lacks_locations(datanodes: &Datanodes, block: &FileBlock, now: Instant) -> bool {
+    let indices = BTreeSet::from_iter(locate(datanodes, block, now).iter().map(|own| own.index));
+    indices.len() < needed_replicas(block) && !datanodes.is_read_from_store(block, now)
+}
+
+/// Waits a moment for the report of a finished block that lacks locations.
+///
+/// A DataNode reports to each server from another thread. So this server may still lack the report
+/// with which another one has just closed the file.
+pub async fn await_late_report(datanodes: &Datanodes, block: &FileBlock) {
+    if !block.is_being_written() && lacks_locations(datanodes, block, Instant::now()) {
+        // Boxed, because it would enlarge the future of each call.
+        Box::pin(datanodes.wait_for_replica(block, LATE_REPORT_TIMEOUT)).await;
+    }
+}
+
+/// Like [`await_late_report`] for the blocks of a file, but only on a leader that has just taken
+/// over. Any other leader has closed the file itself, and would only be slow with lost files.
+pub async fn await_former_leaders_blocks<'b>(
+    backend: &dyn Backend,
+    blocks: impl DoubleEndedIterator<Item = &'b FileBlock> + Send,
+) {
+    let datanodes = backend.datanodes();
+    if backend.leader_term().is_some_and(|term| datanodes.is_new_leader(term, Instant::now())) {
+        let last_blocks = Vec::from_iter(blocks.rev().take(LATE_BLOCKS));
+        join_all(last_blocks.into_iter().map(|block| await_late_report(datanodes, block))).await;
+    }
 }
 
 /// Makes a client retry that needs a DataNode which this server may not know yet.

@@ -38,7 +38,9 @@ pub mod zones;
 
 pub use backend::{Backend, CommittedView, Freshness, Reach, Space, client_error};
 pub use datanodes::{
-    check_reported, has_datanodes, is_corrupt, is_report_due, locate, needed_replicas, storage_type,
+    LATE_BLOCKS, LATE_REPORT_TIMEOUT, await_former_leaders_blocks, await_late_report,
+    check_reported, has_datanodes, is_corrupt, is_report_due, lacks_locations, locate,
+    needed_replicas, storage_type,
 };
 pub use favored::FavoredNodes;
 pub use ha::{HaError, HaService};

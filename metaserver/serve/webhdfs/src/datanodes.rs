@@ -40,7 +40,7 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'
 /// excluded.
 ///
 /// `opened`: the file that the client reads.
-pub(crate) fn redirect_to_replica(
+pub(crate) async fn redirect_to_replica(
     call: &Call<'_>,
     block: &FileBlock,
     opened: Option<OpenedFile>,
@@ -58,8 +58,9 @@ pub(crate) fn redirect_to_replica(
             None => {}
         }
     }
-    let mut replicas =
-        metafs_frontend::locate(datanodes, source.as_ref().unwrap_or(block), Instant::now());
+    let block_with_bytes = source.as_ref().unwrap_or(block);
+    metafs_frontend::await_late_report(datanodes, block_with_bytes).await;
+    let mut replicas = metafs_frontend::locate(datanodes, block_with_bytes, Instant::now());
     if replicas.is_empty() {
         if datanodes.awaits_first_report(name.id, Instant::now()) {
             check_reported(call.backend())?;

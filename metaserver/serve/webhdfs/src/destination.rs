@@ -66,7 +66,7 @@ pub(crate) async fn redirect(call: &Call<'_>, data: Data) -> Result<Option<Outco
                 if call.backend().peek(may_write).is_some() {
                     Box::pin(block_backup::await_replica(call.backend(), &last)).await?;
                 }
-                return datanodes::redirect_to_replica(call, &last, None).map(Some);
+                return datanodes::redirect_to_replica(call, &last, None).await.map(Some);
             }
             end => limit.saturating_sub(end.map_or(0, |end| end.file.length)),
         }

@@ -100,7 +100,7 @@ async fn run(
                 _ if call.is_relayed() || path != call.path => {
                     Box::pin(relay::download(call, file, offset, length)).await
                 }
-                Some(block) => datanodes::redirect_to_replica(call, &block, Some(file)),
+                Some(block) => datanodes::redirect_to_replica(call, &block, Some(file)).await,
                 None => redirect::to_relay(call, Some(file)),
             }
         }

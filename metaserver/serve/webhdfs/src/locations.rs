@@ -2,7 +2,6 @@
 //!
 //! An inline file has one block, whose host is the server that answers.
 
-use std::collections::BTreeSet;
 use std::time::Instant;
 
 use http::uri::Authority;
@@ -38,6 +37,8 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
         .await?;
     call.backend().record_access(&call.caller.user, &call.path).await;
     let pool = pool.filter(|_| !file.layout.is_inline()).map(|pool| pool.pool_id);
+    let blocks = file.blocks.iter().map(|(_, block)| block);
+    metafs_frontend::await_former_leaders_blocks(call.backend(), blocks).await;
     let is_last_block_complete = match &file.last {
         Some(_) => file_end::is_last_block_complete(&file),
         None => file.length > 0 && !file.under_construction,
@@ -88,18 +89,12 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Outcome, WebHdfsError> {
 
 /// Makes the client retry if a block may be on DataNodes that have not reported since the start.
 fn check_located(backend: &dyn Backend, block: &FileBlock, now: Instant) -> Result<(), FsError> {
-    let datanodes = backend.datanodes();
-    if !metafs_frontend::is_report_due(backend, block.block.id)
-        || datanodes.is_read_from_store(block, now)
+    if metafs_frontend::is_report_due(backend, block.block.id)
+        && metafs_frontend::lacks_locations(backend.datanodes(), block, now)
     {
-        return Ok(());
+        metafs_frontend::check_reported(backend)?;
     }
-    let locations = metafs_frontend::locate(datanodes, block, now);
-    let indices = BTreeSet::from_iter(locations.iter().map(|own| own.index));
-    match indices.len() < metafs_frontend::needed_replicas(block) {
-        true => metafs_frontend::check_reported(backend),
-        false => Ok(()),
-    }
+    Ok(())
 }
 
 fn host(call: &Call<'_>, Location { datanode, kind, .. }: Location) -> Host {

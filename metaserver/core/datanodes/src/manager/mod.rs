@@ -43,6 +43,7 @@ use metafs_types::striping::{GroupId, block_number, row_id};
 
 use crate::block_backup::planner::Planner;
 use crate::block_set::{BlockQueue, BlockSet};
+use crate::orders::Leadership;
 use crate::rules::groups::Spread;
 use crate::{BlockRisks, BlocksStatus, Datanodes, MoveCounts, block_scan, rules};
 use census::{Census, Sieve};
@@ -167,7 +168,8 @@ struct Findings {
 
 impl Manager {
     pub fn new(datanodes: Arc<Datanodes>, term: u64, now: Instant) -> Self {
-        datanodes.state.write().set_term(Some(term));
+        let leadership = Leadership { term, since: Some(now), ..Leadership::default() };
+        datanodes.state.write().set_leadership(Some(leadership));
         Self {
             datanodes,
             term,
@@ -584,6 +586,6 @@ impl Manager {
 
 impl Drop for Manager {
     fn drop(&mut self) {
-        self.datanodes.state.write().set_term(None);
+        self.datanodes.state.write().set_leadership(None);
     }
 }

@@ -1,6 +1,6 @@
 //! What clients and tools learn about the state of blocks, and what they contribute to it.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::storage_type::StorageType;
@@ -19,6 +19,8 @@ use crate::{
 
 /// Limit of steps of a scan for a sample. They cover about four million blocks.
 const SAMPLE_STEPS: usize = 1000;
+/// See [`Datanodes::is_new_leader`].
+const NEW_LEADER_TIME: Duration = Duration::from_secs(3);
 
 impl Datanodes {
     /// Whether this server has just started, so that it may not know all replicas yet.
@@ -30,6 +32,14 @@ impl Datanodes {
     pub fn awaits_first_report(&self, id: u64, now: Instant) -> bool {
         let state = self.state.read();
         state.awaits_replicas(now) && !state.first_added.contains(id)
+    }
+
+    /// Whether the leader of `term` has only just taken over, so that reports which have reached
+    /// the former leader may still be on their way to it.
+    pub fn is_new_leader(&self, term: u64, now: Instant) -> bool {
+        let state = self.state.read();
+        let leadership = state.leadership.as_ref().filter(|own| own.term == term);
+        leadership.and_then(|own| own.since).is_none_or(|since| now < since + NEW_LEADER_TIME)
     }
 
     /// Whether a DataNode waits for this block to be decommissioned, or to enter maintenance.

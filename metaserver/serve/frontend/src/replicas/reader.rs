@@ -63,6 +63,7 @@ impl Reader {
             (*striping, *rest) =
                 (stored.striping, within(self.range.start)..within(self.range.end));
             if rest.start < rest.end {
+                crate::await_late_report(self.connector.datanodes(), &stored).await;
                 for (index, range) in parts(*striping, rest.clone()) {
                     sources.push(Source::new(Replicas::of(&self.connector, &stored, index), range));
                 }
@@ -94,6 +95,7 @@ async fn block_checksum(
     block: &FileBlock,
     length: u64,
 ) -> Result<OpBlockChecksumResponseProto, FsError> {
+    crate::await_late_report(connector.datanodes(), block).await;
     let mut answers = Vec::new();
     for (index, range) in parts(block.striping, 0..length) {
         if index.is_some() && range.is_empty() {

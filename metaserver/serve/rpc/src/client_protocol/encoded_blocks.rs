@@ -35,6 +35,10 @@ pub(super) struct Encoded {
 }
 
 impl Encoded {
+    pub(super) fn unlocated(&self) -> &[u64] {
+        &self.unlocated
+    }
+
     pub(super) fn check(self, call: &Call<'_>, path: &str) -> CallResult {
         super::located::check_unlocated(call, path, &self.unlocated)?;
         Ok(self.bytes)

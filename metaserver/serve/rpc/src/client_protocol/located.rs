@@ -4,9 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Instant;
 
 use metafs_datanodes::{AdminState, Datanodes, Location, STALE_AFTER};
-use metafs_frontend::{Backend, CommittedView, Role, block_backup, file_end};
+use metafs_frontend::{Backend, CommittedView, LATE_BLOCKS, Role, block_backup, file_end};
 use metafs_namespace::blocks::{Block, FileBlock, FileBlocks};
-use metafs_namespace::{ErrorKind, FsError, RowsError};
+use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError};
 
 use crate::call::Call;
 use crate::error::RpcError;
@@ -158,6 +158,40 @@ fn skip_maintenance(block: &FileBlock, locations: &mut Vec<Location>) {
     }
 }
 
+/// Returns the ids of the blocks that lack locations.
+pub(super) fn unlocated(file: &LocatedBlocksProto) -> impl Iterator<Item = u64> {
+    let striping = file.ec_policy.as_ref().and_then(ec_policy::striping);
+    let blocks = file.blocks.iter().filter(move |block| !groups::is_located(block, striping));
+    blocks.map(|block| block.b.block_id)
+}
+
+/// Runs the query that opens a file. If blocks lack locations, runs it again after
+/// [`metafs_frontend::await_former_leaders_blocks`].
+///
+/// `unlocated` returns the ids of such blocks in a result.
+pub(super) async fn open<T: Send>(
+    call: &Call<'_>,
+    query: impl Fn(&CommittedView<'_>, &Caller) -> Result<T, Failure> + Send + Sync,
+    unlocated: impl Fn(&T) -> Vec<u64>,
+) -> Result<T, RpcError> {
+    let found = call.read(&query).await?;
+    let ids = Vec::from_iter(unlocated(&found).into_iter().rev().take(LATE_BLOCKS));
+    if ids.is_empty() {
+        return Ok(found);
+    }
+    // A large result would wait in memory.
+    drop(found);
+    // Boxed, because it would enlarge the future of each call.
+    Box::pin(async {
+        let backend = call.backend();
+        let find = |id: &u64| Some(backend.peek(|view| Ok(view.block_by_id(*id)?))??.block);
+        let blocks = Vec::from_iter(ids.iter().filter_map(find));
+        metafs_frontend::await_former_leaders_blocks(backend, blocks.iter()).await;
+        call.read(&query).await
+    })
+    .await
+}
+
 /// Returns an error if this server may not know all replicas yet.
 ///
 /// DataNodes report to an observer a moment later than to the active server, to which the client
@@ -167,11 +201,7 @@ pub(super) fn check_locations<'b>(
     path: &str,
     files: impl IntoIterator<Item = &'b LocatedBlocksProto>,
 ) -> Result<(), RpcError> {
-    let unlocated = files.into_iter().flat_map(|file| {
-        let striping = file.ec_policy.as_ref().and_then(ec_policy::striping);
-        file.blocks.iter().filter(move |block| !groups::is_located(block, striping))
-    });
-    check_unlocated(call, path, &Vec::from_iter(unlocated.map(|block| block.b.block_id)))
+    check_unlocated(call, path, &Vec::from_iter(files.into_iter().flat_map(unlocated)))
 }
 
 /// Like [`check_locations`], with the ids of the blocks that lack locations.

@@ -11,7 +11,7 @@ use metafs_namespace::reply::{FileStatus, Listing};
 use metafs_namespace::storage_policy::StoragePolicy;
 use metafs_namespace::{Caller, ErrorKind, Failure, FsError, RowsError, path};
 
-use super::located::{Locator, check_locations};
+use super::located::{self, Locator, check_locations, unlocated};
 use super::{convert, encoded, encoded_blocks, read_grants};
 use crate::call::{Call, CallResult, decode, encode};
 use crate::data_transfer::locations;
@@ -50,19 +50,18 @@ pub(super) async fn located_file_info(call: &mut Call<'_>, request: &[u8]) -> Ca
     let GetLocatedFileInfoRequestProto { src, need_block_token } = decode(request)?;
     let src = path::normalize(src.unwrap_or_default())?;
     call.set_audit_path(&src);
-    let mut found = call
-        .read(|view, caller| {
-            let Some(status) = view.file_status(caller, &src)? else { return Ok(None) };
-            let locator = FileLocator::new(call, view)?;
-            let locations = match status.kind == Kind::File && need_block_token == Some(true) {
-                true => {
-                    Some(locator.message(locator.for_reader(view, caller, &src, 0, u64::MAX)?))
-                }
-                false => locator.for_status(view, &status)?,
-            };
-            Ok(Some(located_status(view, status, locations)))
-        })
-        .await?;
+    let query = |view: &CommittedView<'_>, caller: &Caller| {
+        let Some(status) = view.file_status(caller, &src)? else { return Ok(None) };
+        let locator = FileLocator::new(call, view)?;
+        let locations = match status.kind == Kind::File && need_block_token == Some(true) {
+            true => Some(locator.message(locator.for_reader(view, caller, &src, 0, u64::MAX)?)),
+            false => locator.for_status(view, &status)?,
+        };
+        Ok(Some(located_status(view, status, locations)))
+    };
+    let found =
+        located::open(call, query, |found| located(found.as_slice()).flat_map(unlocated).collect());
+    let mut found = found.await?;
     check_locations(call, &src, found.iter().filter_map(|status| status.locations.as_deref()))?;
     if need_block_token == Some(true)
         && call.backend().security().has_block_tokens()
@@ -363,7 +362,7 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
         return Err(FsError::new(ErrorKind::IllegalArgument, message).into());
     }
     let has_tokens = call.backend().security().has_block_tokens();
-    let found = call.read(|view, caller| {
+    let query = |view: &CommittedView<'_>, caller: &Caller| {
         let locator = FileLocator::new(call, view)?;
         Ok(match locator.for_reader(view, caller, &src, offset, length)? {
             Opened::Blocks(file) if !has_tokens => {
@@ -371,6 +370,10 @@ pub(super) async fn block_locations(call: &mut Call<'_>, request: &[u8]) -> Call
             }
             opened => Either::Right(locator.message(opened)),
         })
+    };
+    let found = located::open(call, query, |found| match found {
+        Either::Left(encoded) => encoded.unlocated().to_vec(),
+        Either::Right(locations) => unlocated(locations).collect(),
     });
     let response = match found.await? {
         Either::Left(encoded) => encoded.check(call, &src)?,

@@ -296,6 +296,7 @@ impl Fsck {
             );
             return Err(FsError::new(ErrorKind::Io, message));
         }
+        metafs_frontend::await_former_leaders_blocks(&*self.backend, file.blocks.iter()).await;
         // The report may have waited long for the client since the file was read.
         let mut present = match Walk::new(path).next(&*self.backend, &self.caller).await {
             Err(error) if error.kind == ErrorKind::FileNotFound => return Ok(()),

@@ -9,7 +9,7 @@ use metafs_datanodes::placement;
 use metafs_frontend::new_file::{NewFile, Start};
 use metafs_frontend::zones;
 use metafs_hadoop_client::transfer::packet;
-use metafs_namespace::blocks::Block;
+use metafs_namespace::blocks::{Block, FileBlock};
 use metafs_namespace::command::CreateOptions;
 use metafs_namespace::reply::{FileEnd, FileStatus};
 use metafs_namespace::storage_policy::StoragePolicy;
@@ -149,6 +149,8 @@ impl Writer {
 
     async fn continue_block(&mut self, previous: Block) -> Result<FanOut, FsError> {
         let (cluster, holder) = (&*self.cluster, self.holder.clone());
+        metafs_frontend::await_late_report(cluster.datanodes(), &FileBlock::committed(previous))
+            .await;
         let mut locations = cluster.datanodes().locations(&previous, Instant::now());
         locations.retain(|location| !location.is_corrupt);
         locations.truncate(MAX_REPLICAS.into());

@@ -1,10 +1,15 @@
 //! Writers and readers while replicas are lost, or are not reported yet.
 
+use std::time::{Duration, Instant};
+
+use metafs_datanodes::Manager;
+use metafs_frontend::LATE_REPORT_TIMEOUT;
 use metafs_namespace::blocks::{Block, Target};
 use metafs_namespace::{Mutation, Reply};
 use metafs_rpc::proto::hdfs::datanode::ErrorReportRequestProto;
 
 use super::*;
+use crate::common::CLIENT;
 
 #[test]
 fn a_block_that_was_reported_once_does_not_hold_up_its_writer() {
@@ -152,4 +157,30 @@ fn the_block_before_an_abandoned_one_needs_a_replica_before_the_file_is_closed()
     assert!(!writer.complete(Some(&second)));
     datanode.report(&first, BlockStatus::Received);
     assert!(writer.complete(Some(&second)));
+}
+
+#[test]
+fn only_a_new_leader_holds_a_reader_for_a_late_report() {
+    let server = start();
+    let mut datanode = Datanode::start(&server, "a");
+    let block = write_file(&server, &mut datanode, "/f", 5);
+    datanode.report(&block, BlockStatus::Deleted);
+
+    let (mut reader, started) = (Client::new(&server, "hdfs"), Instant::now());
+    let open = GetBlockLocationsRequestProto { src: "/f".into(), offset: 0, length: 5 };
+    assert!(locations(&mut reader, "/f", 0, 5).blocks[0].locs.is_empty());
+    assert!(started.elapsed() >= LATE_REPORT_TIMEOUT);
+
+    let started = Instant::now();
+    reader.send_call(CLIENT, "getBlockLocations", &open);
+    datanode.has_received(&block);
+    let was_in_time = started.elapsed() < LATE_REPORT_TIMEOUT;
+    let response: GetBlockLocationsResponseProto = reader.receive().unwrap().message();
+    assert!(response.locations.unwrap().blocks[0].locs.len() == 1 || !was_in_time);
+
+    let datanodes = server.backend.shared_datanodes();
+    let _manager = Manager::new(datanodes.clone(), 1, started);
+    let is_new =
+        |term, seconds| datanodes.is_new_leader(term, started + Duration::from_secs(seconds));
+    assert_eq!([is_new(1, 2), is_new(1, 4), is_new(2, 4)], [true, false, true]);
 }
