@@ -68,7 +68,12 @@ const brokenRequests = [];
 page.on("requestfailed", (request) =>
   brokenRequests.push(`${request.url()}: ${request.failure().errorText}`),
 );
+page.on("response", (response) => {
+  if (response.status() >= 400) brokenRequests.push(`${response.url()}: ${response.status()}`);
+});
 await page.goto(BASE);
+const hasScripts = (await page.locator(".fallback").count()) === 0;
+assert(hasScripts, `the page has not run its scripts: ${[...incidents, ...brokenRequests]}`);
 
 let failures = 0;
 
