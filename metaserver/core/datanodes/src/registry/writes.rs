@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use metafs_namespace::blocks::Target;
+use metafs_namespace::blocks::{Block, Target};
 use metafs_types::striping::GroupId;
 
 use super::Datanodes;
@@ -10,7 +10,7 @@ use crate::datanode::Datanode;
 use crate::reservations::Purpose;
 use crate::row::replica_ids;
 use crate::state::State;
-use crate::{Location, Registration, placement};
+use crate::{Location, Registration, Replica, ReplicaEvent, ReplicaState, Version, placement};
 
 /// So many added blocks are remembered. They matter only until the first reports have arrived.
 const MAX_FIRST_ADDED: u64 = 1 << 20;
@@ -56,6 +56,35 @@ impl Datanodes {
             state.first_added.insert(id);
         }
         reserve_pipeline(&mut state, id, targets, bytes);
+    }
+
+    /// Records the replicas that a recovery has finalized, because their DataNodes may hold their
+    /// reports back. Each target of a group has the internal block of its position.
+    ///
+    /// `source` is the block that the recovery has begun with. A DataNode that is not known to have
+    /// it may have lost its replica since, unless the first report of the block is still to come.
+    pub fn note_recovered(&self, source: u64, version: Version, targets: &[Target], now: Instant) {
+        let mut holders = self.pipeline_of(version.block.id, targets, now);
+        {
+            let state = self.state.read();
+            let known = state.row_holders(source, now);
+            let is_known = |uuid: &str| {
+                let index = state.datanodes.get(uuid).map(|datanode| datanode.index);
+                known.iter().any(|own| Some(own.datanode) == index)
+            };
+            let is_new = state.unconfirmed.contains(source);
+            holders.retain(|own| is_new || is_known(&own.datanode.registration.uuid));
+        }
+        for holder in holders {
+            let internal = version.group().zip(holder.index).map(|(own, at)| own.internal(at));
+            let Block { id, generation_stamp, length } = internal.unwrap_or(version.block);
+            let replica =
+                Replica { block: id, generation_stamp, length, state: ReplicaState::Finalized };
+            let (uuid, events) =
+                (&holder.datanode.registration.uuid, [(replica, ReplicaEvent::Received)]);
+            // A DataNode that has to register again sends a full report.
+            self.incremental_report(uuid, &holder.storage, holder.kind, &events).ok();
+        }
     }
 
     /// Releases the room of a block on the DataNodes that its writer has given up. `kept` has the

@@ -11,17 +11,16 @@
 
 mod address;
 mod commands;
+mod recovery;
 mod reports;
 mod slow;
 
 use std::time::{Duration, Instant};
 
-use metafs_datanodes::{
-    Commands, Heartbeat, HeartbeatReply, NotRegistered, RegistrationError, Version,
-};
+use metafs_datanodes::{Commands, Heartbeat, HeartbeatReply, NotRegistered, RegistrationError};
 use metafs_frontend::replicas::BlockAccess;
-use metafs_frontend::{Backend, CommittedView, Freshness};
-use metafs_namespace::blocks::{Block, BlockPool};
+use metafs_frontend::{Backend, Freshness};
+use metafs_namespace::blocks::BlockPool;
 use metafs_namespace::move_out::MoveOutPhase;
 
 use crate::call::{Call, CallResult, decode_nested, encode};
@@ -30,9 +29,9 @@ use crate::error::RpcError;
 use crate::method_table::method_table;
 use crate::namespace_info::{ha_state, namespace_info};
 use crate::proto::hdfs::datanode::{
-    CommitBlockSynchronizationRequestProto, DatanodeCommandProto, DatanodeRegistrationProto,
-    ErrorReportRequestProto, HeartbeatRequestProto, HeartbeatResponseProto,
-    RegisterDatanodeRequestProto, RegisterDatanodeResponseProto,
+    DatanodeCommandProto, DatanodeRegistrationProto, ErrorReportRequestProto,
+    HeartbeatRequestProto, HeartbeatResponseProto, RegisterDatanodeRequestProto,
+    RegisterDatanodeResponseProto,
 };
 use crate::proto::hdfs::nnha_status_heartbeat_proto::State;
 use crate::proto::hdfs::{
@@ -52,7 +51,7 @@ method_table! {
         "cacheReport" => cache_report,
         "errorReport" => error_report,
         "reportBadBlocks" => report_bad_blocks,
-        "commitBlockSynchronization" => commit_block_synchronization,
+        "commitBlockSynchronization" => recovery::commit,
     }
 }
 
@@ -234,40 +233,5 @@ async fn error_report(call: &mut Call<'_>, request: &[u8]) -> CallResult {
         check_cluster(call, &registartion).await?;
         call.backend().datanodes().mark_failed(uuid);
     }
-    Ok(Vec::new())
-}
-
-/// Commits the result of a block's recovery.
-async fn commit_block_synchronization(call: &mut Call<'_>, request: &[u8]) -> CallResult {
-    let request: CommitBlockSynchronizationRequestProto = decode_nested(request)?;
-    let (before, known) = (datanodes::block(&request.block), call.backend().datanodes());
-    let length = if request.delete_block { 0 } else { request.new_length };
-    let find = |view: &CommittedView<'_>| {
-        let named = view.block_by_id(before.id)?;
-        // After a truncation that copies a block for a snapshot, the DataNode names the source.
-        // The stamp tells that from a recovery of the source itself.
-        let source = named.as_ref().map(|stored| &stored.block).filter(|row| {
-            let own = row.recovery.and_then(|recovery| recovery.stamp);
-            own.unwrap_or(row.block.generation_stamp) != request.new_gen_stamp
-        });
-        match source.and_then(|row| row.copied_to()) {
-            Some(copy) => Ok((copy, view.block_by_id(copy)?)),
-            None => Ok((before.id, named)),
-        }
-    };
-    let (id, stored) = call.read_active(|view, _| find(view)).await?;
-    let block = Block { id, generation_stamp: request.new_gen_stamp, length };
-    let striping = stored.as_ref().and_then(|stored| stored.block.striping);
-    if stored.is_some_and(|stored| known.has_more_data(&stored.block, length, Instant::now())) {
-        let message =
-            format!("{before} has more than {length} bytes: its recovery missed a replica");
-        return Err(RpcError::io(message));
-    }
-    if length > 0 {
-        // Clients read the file as soon as it is closed.
-        known.wait_for_replica(Version { block, striping }, datanodes::REPORT_TIMEOUT).await;
-    }
-    call.backend().commit_recovery(block).await?;
-    tracing::info!(%block, length, "recovered a block");
     Ok(Vec::new())
 }

@@ -117,8 +117,10 @@ fn a_truncation_makes_the_datanode_copy_a_block_of_a_snapshot() {
         num_bytes: copy.num_bytes,
         ..block.clone()
     };
-    datanode.has_received(&copy);
+    // The commit names the replica, whose report the DataNode may hold back.
     let request = CommitBlockSynchronizationRequestProto {
+        new_taragets: vec![datanode.registration.datanode_id.clone()],
+        new_target_storages: vec![datanode.storage().storage_uuid],
         block: block.clone(),
         new_gen_stamp: copy.generation_stamp,
         new_length: 2,
@@ -130,6 +132,7 @@ fn a_truncation_makes_the_datanode_copy_a_block_of_a_snapshot() {
     datanode.client.call_protocol(DATANODE, "commitBlockSynchronization", &request);
     let present = locations(&mut client, "/f", 0, 5);
     assert_eq!((present.under_construction, &present.blocks[0].b), (false, &copy));
+    assert_eq!(present.blocks[0].locs.len(), 1);
     assert_located(&server, &block);
 }
 
