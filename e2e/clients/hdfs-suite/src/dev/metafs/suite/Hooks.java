@@ -127,14 +127,27 @@ public final class Hooks {
     }
   }
 
-  /** A triggered heartbeat also moves the later ones, here behind those of the newest DataNode. */
-  public static void active(MiniDFSCluster cluster) throws IOException {
+  public static void active(MiniDFSCluster cluster) throws Exception {
+    if (isMarked("listed")) {
+      Server server = Nameservice.running().get(0).live().get(0);
+      for (DataNode node : cluster.getDataNodes()) {
+        server.await("has a full report", () -> hasReportedSinceStart(server, node));
+      }
+    }
+    // A triggered heartbeat also moves the later ones, here behind those of the newest DataNode.
     if (isMarked("ordered")) {
       List<DataNode> nodes = cluster.getDataNodes();
       for (int at = nodes.size() - 1; at >= 0; at--) {
         DataNodeTestUtils.triggerHeartbeat(nodes.get(at));
       }
     }
+  }
+
+  private static boolean hasReportedSinceStart(Server server, DataNode node) throws IOException {
+    long started = node.getDNStartedTimeInMillis() - JITTER_MS;
+    return Stream.of(server.client().getDatanodeReport(DatanodeReportType.LIVE))
+        .filter(info -> info.getDatanodeUuid().equals(node.getDatanodeUuid()))
+        .anyMatch(info -> info.getLastBlockReportTime() >= started);
   }
 
   private static boolean haveHeardInOneSecond(List<Server> servers, DataNode node)

@@ -2,6 +2,8 @@ package dev.metafs.suite;
 
 import java.io.IOException;
 import java.io.PrintStream;
+import java.lang.management.ManagementFactory;
+import java.lang.management.MemoryMXBean;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,11 +58,21 @@ public final class Worker {
       int count = done.getParent().toFile().list((dir, name) -> name.endsWith(".done")).length;
       CONSOLE.println("%tT   %d/%d %s: %s (%.0f s)".formatted(LocalTime.now(), count,
           classes.size(), test.name(), results.summary(), (System.nanoTime() - start) / 1e9));
-      if (Thread.activeCount() > MAX_THREADS) {
+      if (Thread.activeCount() > MAX_THREADS || isHeapCrowded()) {
         return AGAIN;
       }
     }
     return 0;
+  }
+
+  /** Stopped DataNodes stay in the heap, and a class that starts hundreds needs most of it. */
+  private static boolean isHeapCrowded() {
+    MemoryMXBean memory = ManagementFactory.getMemoryMXBean();
+    long limit = Runtime.getRuntime().maxMemory() / 4;
+    if (memory.getHeapMemoryUsage().getUsed() > limit) {
+      memory.gc();
+    }
+    return memory.getHeapMemoryUsage().getUsed() > limit;
   }
 
   private static boolean claim(Path link, Path worker) throws IOException {
