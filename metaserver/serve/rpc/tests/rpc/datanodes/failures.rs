@@ -184,3 +184,20 @@ fn only_a_new_leader_holds_a_reader_for_a_late_report() {
         |term, seconds| datanodes.is_new_leader(term, started + Duration::from_secs(seconds));
     assert_eq!([is_new(1, 2), is_new(1, 4), is_new(2, 4)], [true, false, true]);
 }
+
+#[test]
+fn a_recovery_stands_in_for_a_held_report_but_revives_no_lost_replica() {
+    let server = start();
+    let mut datanode = Datanode::start(&server, "a");
+    let open = written(&Writer::create(&server, "/f").add_block(None), 5);
+    let block = Block { id: open.block_id, generation_stamp: open.generation_stamp + 1, length: 5 };
+    let targets = [Target { datanode: "uuid-a".into(), storage: "DS-uuid-a".into() }];
+    let known = server.backend.shared_datanodes();
+    let has_replica_after_recovery = || {
+        known.note_recovered(block.id, (&block).into(), &targets, Instant::now());
+        known.has_replica(&block)
+    };
+    assert!(has_replica_after_recovery());
+    datanode.report(&open, BlockStatus::Deleted);
+    assert!(!has_replica_after_recovery());
+}
