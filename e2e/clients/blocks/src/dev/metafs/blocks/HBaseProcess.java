@@ -33,6 +33,15 @@ final class HBaseProcess {
           "hbase.master.wait.on.regionservers.maxtostart", "1",
           "hbase.lease.recovery.first.pause", "1000");
 
+  /**
+   * A writer never returns to a DataNode that has failed it. So an idle log must roll before all
+   * DataNodes have restarted, which takes only seconds here.
+   */
+  private static final Map<String, String> QUICK_ROLLS =
+      Map.of(
+          "hbase.regionserver.hlog.check.lowreplication.interval", "500",
+          "hbase.server.thread.wakefrequency", "500");
+
   /** The next start gets these settings. */
   final Configuration site;
 
@@ -52,6 +61,7 @@ final class HBaseProcess {
   void configureForLosses() {
     SHORT_LIVED_FILES.forEach(site::set);
     QUICK_START.forEach(site::set);
+    QUICK_ROLLS.forEach(site::set);
     // Free ports, so that several campaigns can run at once.
     site.setInt("hbase.master.port", 0);
     site.setInt("hbase.regionserver.port", 0);
