@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use k8s_openapi::jiff::Timestamp;
 use kube::runtime::controller::Action;
-use kube::{Resource, ResourceExt};
+use kube::{Api, Resource, ResourceExt};
 use metafs_crds::{MetadataCluster, OPERATOR_ANNOTATION, condition};
 use tracing::{debug, info, warn};
 
@@ -64,7 +64,8 @@ pub async fn reconcile(
     context: Arc<Context>,
 ) -> Result<Action, Error> {
     let start = Instant::now();
-    let reconcile = Box::pin(reconcile_resource(&object, &context));
+    let labels = labels_of(&object);
+    let reconcile = Box::pin(reconcile_resource(&labels, &context));
     let result = match tokio::time::timeout(RECONCILE_TIMEOUT, reconcile).await {
         Ok(result) => result,
         Err(_) => Err(Error::Timeout(RECONCILE_TIMEOUT)),
@@ -131,24 +132,28 @@ fn labels_of(object: &GuardedCluster) -> ClusterLabels {
 
 /// Reconciles a resource, unless another installation manages it. Handles invalid and deleted
 /// resources.
-async fn reconcile_resource(object: &GuardedCluster, context: &Context) -> Result<Action, Error> {
-    let labels = labels_of(object);
+async fn reconcile_resource(labels: &ClusterLabels, context: &Context) -> Result<Action, Error> {
+    let object = read_resource(context, labels).await?;
+    let Some(object) = object.as_deref() else {
+        context.forget(labels);
+        return Ok(Action::await_change());
+    };
     let installation = &context.settings.installation;
     let manager = installation::manager(&context.client, object, installation).await?;
     if let Manager::OtherInstallation(other) = &manager {
-        return Ok(leave_alone(context, &labels, object, other).await);
+        return Ok(leave_alone(context, labels, object, other).await);
     }
     let resource = match &object.0 {
         Ok(resource) => resource,
         Err(invalid) => {
-            return Box::pin(reconcile_unreadable(context, &labels, object, &invalid.error)).await;
+            return Box::pin(reconcile_unreadable(context, labels, object, &invalid.error)).await;
         }
     };
     if resource.meta().deletion_timestamp.is_some() {
         return Ok(match Box::pin(deletion::reconcile(context, resource)).await? {
             Progress::Waiting => Action::requeue(AFTER_STEP),
             Progress::Done => {
-                context.forget(&labels);
+                context.forget(labels);
                 Action::await_change()
             }
         });
@@ -158,7 +163,18 @@ async fn reconcile_resource(object: &GuardedCluster, context: &Context) -> Resul
         // This change triggers the next reconcile.
         return Ok(Action::await_change());
     }
-    Box::pin(reconcile_cluster(context, &labels, resource, None)).await
+    Box::pin(reconcile_cluster(context, labels, resource, None)).await
+}
+
+/// Asks the API server, because the watch may not have reported the last write of the status yet.
+/// That status records a stop, and the events are the differences from it.
+async fn read_resource(
+    context: &Context,
+    ClusterLabels { namespace, name }: &ClusterLabels,
+) -> Result<Option<Box<GuardedCluster>>, Error> {
+    let resources = Api::<GuardedCluster>::namespaced(context.client.clone(), namespace);
+    let resource = Box::pin(resources.get_opt(name)).await;
+    Ok(resource.context(|| format!("reading MetadataCluster {name}"))?.map(Box::new))
 }
 
 /// Takes the steps that [`crate`] describes. Their futures are boxed, because they hold whole
@@ -531,7 +547,7 @@ mod tests {
         let written = Some(Instant::now());
         context.with_history(&labels_of(&resource), |history| history.status_written = written);
 
-        reconcile_resource(&resource, &context).await.unwrap();
+        reconcile_resource(&labels_of(&resource), &context).await.unwrap();
         let status = api.get::<MetadataCluster>("demo")["status"].take();
         let status: MetadataClusterStatus = serde_json::from_value(status).unwrap();
         let ready = status.conditions.iter().find(|c| c.type_ == condition::READY).unwrap();
@@ -539,6 +555,23 @@ mod tests {
         assert!(ready.message.contains("three"), "{}", ready.message);
         assert_eq!(status.leader.as_deref(), Some("demo-1"));
         assert!(api.writes().contains(&"POST events".to_owned()));
+    }
+
+    #[tokio::test]
+    async fn a_watch_that_lags_behind_the_status_repeats_no_event() {
+        let api = FakeApi::default();
+        let context =
+            Arc::new(Context::new(api.client(), config(), Arc::default(), Arc::default(), None));
+        let mut resource = resource(MetadataClusterSpec { replicas: -1, ..Default::default() });
+        resource.annotations_mut().insert(OPERATOR_ANNOTATION.into(), config().installation);
+        api.put::<MetadataCluster>(&resource);
+        let watched: Arc<GuardedCluster> =
+            Arc::new(serde_json::from_value(json!(resource)).unwrap());
+
+        reconcile(watched.clone(), context.clone()).await.unwrap();
+        assert!(api.writes().contains(&"POST events".to_owned()));
+        reconcile(watched, context).await.unwrap();
+        assert_eq!(api.writes(), Vec::<String>::new());
     }
 
     #[tokio::test]
@@ -579,7 +612,7 @@ mod tests {
         api.put::<MetadataCluster>(&resource);
         api.put::<ConfigMap>(&json!({ "metadata": { "name": "demo-config" }, "data": "wrong" }));
         let object: GuardedCluster = serde_json::from_value(json!(resource)).unwrap();
-        let error = Box::pin(reconcile_resource(&object, &context)).await.unwrap_err();
+        let error = Box::pin(reconcile_resource(&labels_of(&object), &context)).await.unwrap_err();
         assert!(error.to_string().contains("demo-config"), "{error}");
         assert_eq!(api.get::<MetadataCluster>("demo")["status"]["storageSize"], "0");
     }

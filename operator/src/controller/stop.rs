@@ -16,12 +16,12 @@ use metafs_namespace::settings::TablestoreMode;
 
 use super::context::Context;
 use super::deletion::ask_servers;
-use super::status_writer::{StatusWriter, untyped_resources};
+use super::status_writer::StatusWriter;
 use super::{anchor, namespace_deletion};
 use crate::convert::time_since;
 use crate::decide::format;
 use crate::decide::stop::{Stage, Stop, stage};
-use crate::error::{Error, ErrorContext};
+use crate::error::Error;
 use crate::execute::{end_pods, retain_deleted, retain_stopped};
 use crate::fetch::{self, FetchedObjects};
 use crate::finalize;
@@ -48,30 +48,26 @@ pub fn is_requested(resource: &MetadataCluster) -> bool {
 pub async fn reconcile(
     context: &Context,
     labels: &ClusterLabels,
-    watched: &MetadataCluster,
+    resource: &MetadataCluster,
     unreadable: Option<&Invalid>,
 ) -> Result<Option<Action>, Error> {
     let Context { client, settings, .. } = context;
     let ClusterLabels { namespace, name } = labels;
-    let resource = with_live_status(context, labels, watched).await?;
-    let Some(resource) = resource.filter(|live| is_requested(live)) else {
-        return Ok(Some(Action::requeue(WHILE_STOPPING)));
-    };
     let record = fetch::upgrade::record(client, namespace, name).await?;
-    let declared = validate(&resource, settings, record.clone()).map(Box::new);
+    let declared = validate(resource, settings, record.clone()).map(Box::new);
     let rejection = unreadable.or(declared.as_ref().err()).map(Rejection::from);
-    let cluster = fallback::last_accepted(&resource, settings, &record)
+    let cluster = fallback::last_accepted(resource, settings, &record)
         .map(Box::new)
         .or(declared.ok())
-        .or_else(|| fallback::valid_part(&resource, settings, &record).map(Box::new));
+        .or_else(|| fallback::valid_part(resource, settings, &record).map(Box::new));
     let Some(cluster) = cluster else { return Ok(None) };
     let mut fetched = Box::pin(fetch_objects(context, &cluster)).await?;
     if format::too_new(fetched.lock).is_some() {
         return Ok(None);
     }
     // `spec.volumeRetention` applies at once, because the deletion may come before the start.
-    Box::pin(anchor::reconcile(client, &resource, &cluster)).await?;
-    if finalize::ensure_finalizer(client, &resource).await? {
+    Box::pin(anchor::reconcile(client, resource, &cluster)).await?;
+    if finalize::ensure_finalizer(client, resource).await? {
         return Ok(Some(Action::await_change()));
     }
     Box::pin(namespace_deletion::catch_up(context, namespace, &fetched)).await;
@@ -104,27 +100,6 @@ pub async fn reconcile(
     }
     context.with_history(labels, |history| history.failures = 0);
     Ok(Some(Action::requeue(if stage == Stage::Stopped { settings.poll } else { WHILE_STOPPING })))
-}
-
-/// The status records the stop, and the watch may not have reported its last change yet. Returns
-/// `None` if the spec is outdated too.
-async fn with_live_status(
-    context: &Context,
-    labels: &ClusterLabels,
-    watched: &MetadataCluster,
-) -> Result<Option<Box<MetadataCluster>>, Error> {
-    let live = untyped_resources(context, &labels.namespace).get_opt(&labels.name).await;
-    let live = live.context(|| format!("reading MetadataCluster {}", labels.name))?;
-    let live = live.filter(|live| {
-        live.uid() == watched.uid() && live.metadata.generation == watched.metadata.generation
-    });
-    Ok(live.map(|live| {
-        Box::new(MetadataCluster {
-            status: serde_json::from_value(live.data["status"].clone()).ok(),
-            metadata: live.metadata,
-            spec: watched.spec.clone(),
-        })
-    }))
 }
 
 async fn fetch_objects(
@@ -199,8 +174,8 @@ mod tests {
     async fn step(api: &FakeApi) -> (Vec<String>, String) {
         let context = Context::new(api.client(), config(), Arc::default(), Arc::default(), None);
         let labels = ClusterLabels { namespace: "data".into(), name: "demo".into() };
-        let watched = serde_json::from_value(api.get::<MetadataCluster>("demo")).unwrap();
-        Box::pin(reconcile(&context, &labels, &watched, None)).await.unwrap().unwrap();
+        let resource = serde_json::from_value(api.get::<MetadataCluster>("demo")).unwrap();
+        Box::pin(reconcile(&context, &labels, &resource, None)).await.unwrap().unwrap();
         let mut writes = api.writes();
         writes.retain(|write| !write.contains("metadataclusters") && !write.contains("events"));
         let shown = &api.get::<MetadataCluster>("demo")["status"]["columns"]["status"];

@@ -343,11 +343,8 @@ impl Harness {
     pub async fn event(&self, name: &str, reason: &str) {
         until(&format!("Event {reason}"), || async {
             let events = self.events(name).await;
-            if events.iter().any(|(seen, _)| seen == reason) {
-                Ok(())
-            } else {
-                Err(format!("{events:#?}"))
-            }
+            let seen: Vec<&str> = events.iter().map(|(seen, _)| seen.as_str()).collect();
+            if seen.contains(&reason) { Ok(()) } else { Err(seen.join(" ")) }
         })
         .await;
     }
