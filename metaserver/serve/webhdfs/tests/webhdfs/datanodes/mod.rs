@@ -1,6 +1,7 @@
 //! Redirects to DataNodes, and fsck.
 
 mod groups;
+mod late_reports;
 mod open_files;
 mod snapshots;
 mod zones;
@@ -26,6 +27,19 @@ fn start_with_datanodes(names: &[&str]) -> Server {
     with_datanodes(start(), names)
 }
 
+fn registration(name: &str, number: u8) -> Registration {
+    Registration {
+        uuid: name.into(),
+        ip: [10, 0, 0, number].into(),
+        host_name: name.into(),
+        data_port: 9866,
+        http_port: 9864,
+        https_port: 0,
+        rpc_port: 9867,
+        version: "3.4.2".into(),
+    }
+}
+
 fn with_datanodes(server: Server, names: &[&str]) -> Server {
     let pool = BlockPool {
         namespace_id: 1,
@@ -39,17 +53,7 @@ fn with_datanodes(server: Server, names: &[&str]) -> Server {
     server.backend.apply(Op::CreateBlockPool(Box::new(pool))).unwrap();
     let (datanodes, now) = (server.backend.datanodes(), Instant::now());
     for (number, &name) in (1..).zip(names) {
-        let registration = Registration {
-            uuid: name.into(),
-            ip: [10, 0, 0, number].into(),
-            host_name: name.into(),
-            data_port: 9866,
-            http_port: 9864,
-            https_port: 0,
-            rpc_port: 9867,
-            version: "3.4.2".into(),
-        };
-        datanodes.register(registration, now).unwrap();
+        datanodes.register(registration(name, number), now).unwrap();
         let (storage, capacity) = (name.into(), 1 << 30);
         let storage =
             StorageReport { storage, capacity, remaining: capacity, ..Default::default() };
