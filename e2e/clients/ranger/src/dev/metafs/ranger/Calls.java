@@ -140,7 +140,12 @@ public final class Calls {
     var roles = new TreeMap<>(policies.roles());
     roles.put("roleVersion", version);
     serve(ROLES, roles);
-    serve(POLICIES, Map.of("policyVersion", version, "policies", policies.list(4, 12)));
+    serve(
+        POLICIES,
+        Map.of(
+            "policyVersion", version,
+            "serviceDef", Policies.definition(),
+            "policies", policies.list(4, 12)));
     awaitPlugin("lastKnownRoleVersion=" + version + " ");
     awaitPlugin("lastKnownVersion=" + version + " ");
     // The plugin's cache is what an administrator has at hand.

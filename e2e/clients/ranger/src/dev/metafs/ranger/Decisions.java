@@ -50,14 +50,10 @@ public final class Decisions {
     toMetafs = new PrintStream(metafs.getOutputStream(), true, UTF_8);
     fromMetafs = metafs.inputReader();
     config.setIsFallbackSupported(true);
-    var shipped = getClass().getResource("/service-defs/ranger-servicedef-hdfs.json");
-    definition = JSON.readValue(shipped, RangerServiceDef.class);
-    // The admin server adds them.
-    definition.setMarkerAccessTypes(
-        ServiceDefUtil.getMarkerAccessTypes(definition.getAccessTypes()));
-    shipped = getClass().getResource("/service-defs/ranger-servicedef-tag.json");
+    definition = Policies.definition();
+    var shipped = getClass().getResource("/service-defs/ranger-servicedef-tag.json");
     tagDefinition = JSON.readValue(shipped, RangerServiceDef.class);
-    // It also gives the tag service the rights of all other services.
+    // The admin server gives the tag service the rights of all other services.
     List<RangerAccessTypeDef> rights = new ArrayList<>();
     for (var own : definition.getAccessTypes()) {
       rights.add(new RangerAccessTypeDef(own));

@@ -3,6 +3,7 @@ package dev.metafs.ranger;
 import dev.metafs.ranger.Call.Kind;
 import java.io.IOException;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.permission.FsAction;
 import org.apache.hadoop.hdfs.protocol.HdfsFileStatus;
@@ -34,6 +35,10 @@ final class Differences {
         switch (call.kind()) {
           // HDFS checks no traversal before it opens a file.
           case READ -> denies(namenode, call.user(), Kind.STATUS, call.path());
+          case ACCESS -> deniesOneOf(namenode, call.user(), call.path(), call.action());
+          case LIST ->
+              isDirectory(namenode, call.path())
+                  && deniesOneOf(namenode, call.user(), call.path(), FsAction.READ_EXECUTE);
           // HDFS ignores the sticky bit for the entry that is replaced.
           case RENAME_OVER -> isProtectedByStickyBit(namenode, call.user(), call.other());
           case DELETE, DELETE_TREE -> hasProtectedEntry(namenode, call.user(), call.path());
@@ -46,8 +51,10 @@ final class Differences {
   private static boolean hasProtectedEntry(Side namenode, String user, String top)
       throws IOException {
     for (String path : below(namenode, top)) {
+      String parent = new Path(path).getParent().toString();
       if (isProtectedByStickyBit(namenode, user, path)
-          || denies(namenode, user, Kind.ACCESS, new Path(path).getParent().toString())) {
+          || denies(namenode, user, Kind.ACCESS, parent)
+          || deniesOneOf(namenode, user, parent, FsAction.ALL)) {
         return true;
       }
     }
@@ -59,9 +66,20 @@ final class Differences {
     return namenode.answer(call).equals(Call.DENIED);
   }
 
+  /** The plugin can miss the deny of one right if a higher priority allows another one. */
+  private static boolean deniesOneOf(Side namenode, String user, String path, FsAction rights) {
+    return Stream.of(FsAction.READ, FsAction.WRITE, FsAction.EXECUTE)
+        .filter(rights::implies)
+        .anyMatch(right -> namenode.isDeniedByPolicy(user, path, right));
+  }
+
+  private static boolean isDirectory(Side namenode, String path) throws IOException {
+    HdfsFileStatus status = namenode.superuser.getFileInfo(path);
+    return status != null && status.isDirectory();
+  }
+
   private static Set<String> below(Side namenode, String path) throws IOException {
-    HdfsFileStatus top = namenode.superuser.getFileInfo(path);
-    return top == null || top.isFile() ? Set.of() : namenode.tree(path + "/").keySet();
+    return isDirectory(namenode, path) ? namenode.tree(path + "/").keySet() : Set.of();
   }
 
   /** The plugin skips the check that ancestors are directories, so the errors differ. */

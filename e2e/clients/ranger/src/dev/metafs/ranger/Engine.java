@@ -55,7 +55,8 @@ final class Engine {
       return alone.contains("DENY") ? "DENY" : alone.get(0);
     }
     RangerAccessResult together = ask(whole, question, rights);
-    if (isDenied(together) && !isDenied(ask(withoutTags, question, rights))) {
+    boolean isByTag = together.getPolicyId() > Tags.IDS_AFTER;
+    if (isDenied(together) && (isByTag || !isDenied(ask(withoutTags, question, rights)))) {
       // Path policies override the deny of a tag for each right alone.
       counts.merge(BY_ORDER, 1L, Long::sum);
       counts.merge(OPENED, 1L, Long::sum);

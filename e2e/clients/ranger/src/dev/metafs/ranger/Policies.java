@@ -1,10 +1,14 @@
 package dev.metafs.ranger;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
+import org.apache.ranger.plugin.model.RangerServiceDef;
+import org.apache.ranger.plugin.util.ServiceDefUtil;
 
 /** Random policies in the form of Ranger's JSON. */
 record Policies(Dice dice, Supplier<String> patterns) {
@@ -14,6 +18,16 @@ record Policies(Dice dice, Supplier<String> patterns) {
   static final List<String> RIGHTS = List.of("execute", "write", "read");
 
   private static final List<String> ROLES = List.of("r1", "r2", "r3", "r4");
+
+  /** The definition of the service as the admin server sends it, which adds rights such as _ALL. */
+  static RangerServiceDef definition() throws IOException {
+    var shipped = Policies.class.getResource("/service-defs/ranger-servicedef-hdfs.json");
+    var definition = new ObjectMapper().readValue(shipped, RangerServiceDef.class);
+    definition.setMarkerAccessTypes(
+        ServiceDefUtil.getMarkerAccessTypes(definition.getAccessTypes()));
+    definition.setOptions(Map.of("enableDenyAndExceptionsInPolicies", "true"));
+    return definition;
+  }
 
   List<Map<String, Object>> list(int least, int most) {
     List<Map<String, Object>> policies = new ArrayList<>(dice.many(least, most, this::policy));

@@ -7,6 +7,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
 import org.apache.hadoop.conf.Configuration;
+import org.apache.hadoop.fs.permission.FsAction;
 import org.apache.hadoop.hdfs.DFSClient;
 import org.apache.hadoop.security.UserGroupInformation;
 
@@ -25,6 +26,17 @@ final class Side {
 
   String answer(Call call) {
     return call.answer(clients.get(call.user()));
+  }
+
+  /** Whether Ranger's plugin denies a right. A denial by the mode does not count. */
+  boolean isDeniedByPolicy(String user, String path, FsAction right) {
+    try {
+      clients.get(user).checkAccess(path, right);
+      return false;
+    } catch (IOException error) {
+      // The NameNode wraps the plugin's exception, so only the message has its class.
+      return String.valueOf(error.getMessage()).contains("RangerAccessControlException");
+    }
   }
 
   /** Returns type, mode, owner and group of each path below a directory, which ends with "/". */
