@@ -37,21 +37,21 @@ struct Observed {
 
 /// Continues the deletion of a resource.
 ///
-/// A watch may report a resource that does not exist any more, while a new one has its name.
+/// The resource may vanish meanwhile, and a new one may get its name.
 /// Objects of the new resource are not deleted.
 ///
 /// # Errors
 /// [`Error::Kubernetes`]
-pub async fn reconcile(context: &Context, watched: &MetadataCluster) -> Result<Progress, Error> {
-    if !finalize::has_finalizer(watched) {
+pub async fn reconcile(context: &Context, deleted: &MetadataCluster) -> Result<Progress, Error> {
+    if !finalize::has_finalizer(deleted) {
         return Ok(Progress::Done);
     }
-    let (client, namespace) = (&context.client, watched.namespace().unwrap_or_default());
-    if let Some(deleted) = finalize::namespace_deleted_at(client, &namespace).await? {
-        Box::pin(namespace_deletion::settle(context, &namespace, deleted)).await?;
+    let (client, namespace) = (&context.client, deleted.namespace().unwrap_or_default());
+    if let Some(time) = finalize::namespace_deleted_at(client, &namespace).await? {
+        Box::pin(namespace_deletion::settle(context, &namespace, time)).await?;
         return Ok(Progress::Done);
     }
-    let Some(observed) = Box::pin(observe(context, watched)).await? else {
+    let Some(observed) = Box::pin(observe(context, deleted)).await? else {
         return Ok(Progress::Done);
     };
     let progress = Box::pin(act(context, &observed)).await?;
@@ -67,25 +67,25 @@ pub async fn reconcile(context: &Context, watched: &MetadataCluster) -> Result<P
 /// Returns `None` if the resource is gone.
 async fn observe(
     Context { client, settings, .. }: &Context,
-    watched: &MetadataCluster,
+    deleted: &MetadataCluster,
 ) -> Result<Option<Box<Observed>>, Error> {
-    let (name, namespace) = (watched.name_any(), watched.namespace().unwrap_or_default());
+    let (name, namespace) = (deleted.name_any(), deleted.namespace().unwrap_or_default());
     let record = fetch::upgrade::record(client, &namespace, &name).await?;
-    let cluster = validate(watched, settings, record.clone())
+    let cluster = validate(deleted, settings, record.clone())
         .ok()
-        .or_else(|| fallback::last_accepted(watched, settings, &record))
-        .or_else(|| fallback::valid_part(watched, settings, &record));
+        .or_else(|| fallback::last_accepted(deleted, settings, &record))
+        .or_else(|| fallback::valid_part(deleted, settings, &record));
     let Some(cluster) = cluster else {
         // Its name is invalid, so the operator has made nothing for it.
-        return finalize::set_finalizer(client, &watched.metadata, false).await.map(|()| None);
+        return finalize::set_finalizer(client, &deleted.metadata, false).await.map(|()| None);
     };
     let mut fetched = Box::pin(fetch::fetch(client, &namespace, &name, None)).await?;
     fetched.datanodes = Box::pin(fetch::datanodes::fetch(client, &cluster)).await?;
     fetched.security = fetch::security::fetch(client, &cluster).await?;
     let mut witnesses = fetch_witnesses(client, &namespace, &name).await?;
     witnesses.extend(fetched.voter_set.as_ref().map(|set| set.metadata.clone()));
-    witnesses.extend(anchor::released(client, watched).await?);
-    let Some(resource) = finalize::live_resource(client, watched).await? else { return Ok(None) };
+    witnesses.extend(anchor::released(client, deleted).await?);
+    let Some(resource) = finalize::live_resource(client, deleted).await? else { return Ok(None) };
 
     // If the resource has never used the volumes, no object shows how it was deleted.
     let may_be_orphaned = witnesses.is_empty()
@@ -97,7 +97,7 @@ async fn observe(
         wish: Wish::of(&resource, &record, stage),
         stage,
         is_orphaned: may_be_orphaned
-            || is_orphaned(watched, &witnesses)
+            || is_orphaned(deleted, &witnesses)
             || is_orphaned(&resource, &[]),
         runs: runs(&cluster, &fetched),
     };

@@ -72,8 +72,8 @@ pub async fn reconcile(
     };
     context.metrics.record_reconcile(result.is_ok(), start.elapsed());
     if let Err(error) = &result {
-        let report = tokio::time::timeout(REPORT_TIMEOUT, report_failure(&object, &context, error));
-        if let Ok(Err(error)) = report.await {
+        let report = Box::pin(report_failure(&labels, &context, error));
+        if let Ok(Err(error)) = tokio::time::timeout(REPORT_TIMEOUT, report).await {
             debug!(cluster = object.name_any(), %error, "the failure is not in the status");
         }
     }
@@ -86,13 +86,16 @@ fn keeps_failing(context: &Context, labels: &ClusterLabels) -> bool {
 
 /// Reports a repeated error, because the last status may say Ready and is no longer checked.
 async fn report_failure(
-    object: &GuardedCluster,
+    labels: &ClusterLabels,
     context: &Context,
     error: &Error,
 ) -> Result<(), Error> {
-    let (Ok(resource), labels) = (&object.0, &labels_of(object)) else { return Ok(()) };
-    let manager = resource.annotations().get(OPERATOR_ANNOTATION);
-    if manager != Some(&context.settings.installation) || !keeps_failing(context, labels) {
+    if !keeps_failing(context, labels) {
+        return Ok(());
+    }
+    let object = read_resource(context, labels).await?;
+    let Some(Ok(resource)) = object.as_ref().map(|object| &object.0) else { return Ok(()) };
+    if resource.annotations().get(OPERATOR_ANNOTATION) != Some(&context.settings.installation) {
         return Ok(());
     }
     let (previous, reference) = (resource.status.as_ref(), resource.object_ref(&()));
