@@ -55,14 +55,25 @@ final class Engine {
       return alone.contains("DENY") ? "DENY" : alone.get(0);
     }
     RangerAccessResult together = ask(whole, question, rights);
-    boolean isByTag = together.getPolicyId() > Tags.IDS_AFTER;
-    if (isDenied(together) && (isByTag || !isDenied(ask(withoutTags, question, rights)))) {
-      // Path policies override the deny of a tag for each right alone.
+    if (isDenied(together) && isOverriddenTag(together, question, rights)) {
       counts.merge(BY_ORDER, 1L, Long::sum);
       counts.merge(OPENED, 1L, Long::sum);
       return alone.contains("NOTHING") ? "NOTHING" : "ALLOW";
     }
     return word(together);
+  }
+
+  /** Whether the deny of several rights is that of a tag, against which a path policy wins. */
+  private boolean isOverriddenTag(RangerAccessResult deny, Question question, Set<String> rights) {
+    if (!isDenied(ask(withoutTags, question, rights))) {
+      return true;
+    }
+    // A path policy denies another one of the rights, and loses against a tag.
+    return deny.getPolicyId() > Tags.IDS_AFTER
+        && rights.stream()
+            .map(right -> ask(withoutTags, question, Set.of(right)))
+            .filter(byPath -> word(byPath).equals("ALLOW"))
+            .anyMatch(allow -> allow.getPolicyPriority() > deny.getPolicyPriority());
   }
 
   private String answer(Question question, String right) {
