@@ -384,19 +384,16 @@ fn unread_listings_use_no_more_than_the_shared_memory() {
         server.put(&format!("/d/{name}{index:03}?op=MKDIRS")).expect(200);
     }
     let request = "GET /webhdfs/v1/d?op=LISTSTATUS HTTP/1.1\r\nhost: x\r\n\r\n";
-    let mut slow = Vec::new();
-    // Each client requests some MB and reads nothing, until the memory is exhausted.
-    let refused = loop {
-        assert!(slow.len() < 90, "the memory is never exhausted");
+    // Two listings fill the memory. A client holds one only when the kernel has buffered about ten
+    // others, and some of its requests are refused until then.
+    let slow = [(); 3].map(|()| {
         let mut stream = server.connect();
         socket2::SockRef::from(&stream).set_recv_buffer_size(4096).unwrap();
-        stream.write_all(request.repeat(20).as_bytes()).unwrap();
-        slow.push(stream);
-        let answer = server.get("/d?op=LISTSTATUS");
-        if answer.status != 200 {
-            break answer;
-        }
-    };
+        stream.write_all(request.repeat(200).as_bytes()).unwrap();
+        stream
+    });
+    let mut answers = (0..200).map(|_| server.get("/d?op=LISTSTATUS"));
+    let refused = answers.find(|answer| answer.status != 200).expect("the memory is exhausted");
     refused.expect_error(503, "org.apache.hadoop.ipc.RetriableException", "memory");
     server.get("/d?op=GETFILESTATUS").expect(200);
     drop(slow);
