@@ -209,25 +209,6 @@ suites:
     needs: [programs]
     builds: --test=namespace
     run: cargo_test $TARGETS -- "${@:-random}"
-  - name: differential
-    about: the same calls to metafs and to a NameNode
-    tier: ci
-    lane: crates
-    needs: [programs, java, packages]
-    run: e2e/clients/differential/run $(unless_full --short --sequences 2) "$@"
-  - name: ranger
-    about: the same decisions as Ranger's engine, and as its plugin in a NameNode
-    tier: ci
-    lane: crates
-    needs: [programs, java, packages]
-    builds: --bin=metafs-decide
-    run: e2e/clients/ranger/run "$@"
-  - name: ranger-login
-    about: downloads through the authentication filters of Ranger's admin server
-    tier: full
-    lane: crates
-    needs: [programs, java, packages]
-    run: e2e/clients/ranger/login
 
   - name: faults
     about: real servers with faults of network and disk, Kerberos, LDAP and S3
@@ -300,6 +281,25 @@ suites:
     lane: hadoop
     needs: [programs, java, packages]
     run: e2e/clients/follow/run
+  - name: differential
+    about: the same calls to metafs and to a NameNode
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/differential/run $(unless_full --short --sequences 2) "$@"
+  - name: ranger
+    about: the same decisions as Ranger's engine, and as its plugin in a NameNode
+    tier: ci
+    lane: hadoop
+    needs: [programs, java, packages]
+    builds: --bin=metafs-decide
+    run: e2e/clients/ranger/run "$@"
+  - name: ranger-login
+    about: downloads through the authentication filters of Ranger's admin server
+    tier: full
+    lane: hadoop
+    needs: [programs, java, packages]
+    run: e2e/clients/ranger/login
   - name: hdfs
     about: Hadoop's clients over hdfs://, with observers and failovers
     tier: full
