@@ -10,6 +10,7 @@ import java.io.File;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.hadoop.fs.FSDataOutputStream;
+import org.apache.hadoop.fs.Options.Rename;
 import org.apache.hadoop.fs.Path;
 import org.junit.Test;
 
@@ -87,7 +88,9 @@ public class AutomaticRestoreTest extends ClusterTest {
     CompleteTime.await(servers);
     File unreachable = new File(backup.store + "-unreachable");
     assertTrue(backup.store.renameTo(unreachable));
-    replaced = client.write(FILE, 1, 20_001);
+    // A file that is overwritten in place is empty for a moment, which can become a complete time.
+    replaced = client.write("/next", 1, 20_001);
+    client.fs.rename(new Path("/next"), new Path(FILE), Rename.OVERWRITE);
     backup.awaitNamespace();
     servers.destroy();
     node.stop();

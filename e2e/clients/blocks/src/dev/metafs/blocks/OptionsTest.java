@@ -1,6 +1,7 @@
 package dev.metafs.blocks;
 
 import static dev.metafs.blocks.Client.BLOCK;
+import static dev.metafs.support.Conditions.consistently;
 import static dev.metafs.support.Conditions.eventually;
 import static dev.metafs.support.Servers.assertField;
 import static org.junit.Assert.assertArrayEquals;
@@ -36,17 +37,17 @@ public class OptionsTest extends ClusterTest {
         .getPropsWithPrefix("dfs.namenode.rpc-address")
         .forEach((id, to) -> cluster.conf.set("dfs.namenode.lifeline.rpc-address" + id, to));
     EmbeddedNode node = addNodes(1).get(0);
-    servers.change("datanodes dead-after 5");
     // The threads that send the heartbeats need this lock.
     Object pool = ((List<?>) MethodUtils.invokeMethod(node.datanode, true, "getAllBpOs")).get(0);
     MethodUtils.invokeMethod(pool, true, "writeLock");
     try {
       String leader = servers.leader();
       Metrics before = Metrics.of(leader);
-      // They come every 1.5 seconds.
-      eventually(() -> assertTrue(before.since(leader, "sendLifeline") >= 5));
+      // They are at least 1.5 seconds apart. On a busy machine, the first one can be far later.
+      eventually(() -> assertTrue(before.since(leader, "sendLifeline") >= 8));
       assertTrue(before.since(leader, "sendHeartbeat") <= 1);
-      assertField(servers.datanode(node.address()), "live", true);
+      servers.change("datanodes dead-after 10");
+      consistently(() -> assertField(servers.datanode(node.address()), "live", true));
     } finally {
       MethodUtils.invokeMethod(pool, true, "writeUnlock");
     }
