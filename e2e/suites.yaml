@@ -50,6 +50,11 @@ suites:
     optional: true
     stop: release_cluster api
     run: start_api_server
+  # It uses one core at most, so it does not wait for the step "kubernetes", which runs alone.
+  - name: client-image
+    about: the image of Hadoop's client
+    lane: tools
+    run: own_cluster || { need_root Kubernetes; packages_build; packages_images; make_client_image; }
 
   - name: failover-and-restore
     about: real servers, with failovers, observers, a backup and its restore
@@ -113,6 +118,23 @@ suites:
     lane: crates
     run: install_cargo_deny; check_dependencies
 
+  # These two come first, so that the API server can stop early.
+  - name: faults
+    about: real servers with faults of network and disk, Kerberos, LDAP and S3
+    tier: ci
+    lane: servers
+    needs: [programs, packages, control-plane]
+    builds: --test=it
+    run: use_api; ensure_minio; cargo_test $TARGETS -- --ignored "$@"
+  - name: operator
+    about: the operator and the resource with an API server
+    tier: ci
+    lane: crates
+    needs: [programs, control-plane]
+    builds: --test=kubernetes --test=rules
+    run: >-
+      use_api; cargo_test $TARGETS -- --ignored --test-threads 4
+      "${@:-${FIRST_OPERATOR_TESTS[@]/#/--skip=}}"
   - name: servers
     about: real servers, with damage, upgrades, clocks, limits and all other features
     tier: ci
@@ -156,7 +178,7 @@ suites:
     tier: ci
     lane: crates
     needs: [programs, packages]
-    run: in_workspace clippy --all-targets --keep-going -- -D warnings
+    run: lint_rust
   - name: examples
     about: the examples in the comments of the crates
     tier: full
@@ -180,15 +202,6 @@ suites:
     needs: [programs, packages]
     builds: --bins
     run: .ci/released-names
-  - name: operator
-    about: the operator and the resource with an API server
-    tier: ci
-    lane: crates
-    needs: [programs, control-plane]
-    builds: --test=kubernetes --test=rules
-    run: >-
-      use_api; cargo_test $TARGETS -- --ignored --test-threads 4
-      "${@:-${FIRST_OPERATOR_TESTS[@]/#/--skip=}}"
   - name: accounts
     about: authentication without a KDC
     tier: full
@@ -210,13 +223,6 @@ suites:
     builds: --test=namespace
     run: cargo_test $TARGETS -- "${@:-random}"
 
-  - name: faults
-    about: real servers with faults of network and disk, Kerberos, LDAP and S3
-    tier: ci
-    lane: servers
-    needs: [programs, packages, control-plane]
-    builds: --test=it
-    run: use_api; ensure_minio; cargo_test $TARGETS -- --ignored "$@"
   - name: documentation
     about: the commands of the manual
     tier: ci
@@ -394,6 +400,7 @@ suites:
 
   - name: kubernetes
     about: a Kubernetes of three nodes, and the images
+    needs: [client-image]
     minutes: 120
     stop: release_cluster full
     run: own_cluster || need_root Kubernetes; start_kubernetes

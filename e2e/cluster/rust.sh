@@ -73,9 +73,20 @@ check_dependencies() {
 # in_workspace SUBCOMMAND ARGUMENT...: cargo. With --workspace, all builds have the same features,
 # and the dependencies are compiled once.
 in_workspace() { cargo_in_checkout "$1" --workspace "${@:2}"; }
-cargo_in_checkout() { env -C "$REPO" cargo "$1" --locked --profile "$METAFS_PROFILE" "${@:2}"; }
+cargo_in_checkout() {
+  local wrapper=()
+  if [[ $METAFS_PROFILE == ci ]]; then wrapper=("RUSTC_WORKSPACE_WRAPPER=$E2E/cluster/ci-compiler"); fi
+  env -C "$REPO" "${wrapper[@]}" cargo "$1" --locked --profile "$METAFS_PROFILE" "${@:2}"
+}
 cargo_build() { in_workspace build "$@"; }
 cargo_test() { in_workspace test --no-fail-fast "$@"; }
+
+# lint_rust: fails if Clippy has a warning. In the profile "ci", it has compiled the crates itself.
+lint_rust() {
+  local subcommand=clippy
+  if [[ $METAFS_PROFILE == ci ]]; then subcommand=build; fi
+  CARGO_BUILD_WARNINGS=deny in_workspace "$subcommand" --all-targets --keep-going
+}
 
 # test_operator_library ARGUMENT...: with --workspace, Cargo would compile the unit tests of all
 # crates. The other packages give the operator's dependencies the same features as there.
