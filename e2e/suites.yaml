@@ -50,10 +50,11 @@ suites:
     optional: true
     stop: release_cluster api
     run: start_api_server
-  # It uses one core at most, so it does not wait for the step "kubernetes", which runs alone.
+  # It keeps only one core busy, so it is no part of the step "kubernetes", which runs alone.
   - name: client-image
     about: the image of Hadoop's client
     lane: tools
+    stop: unmount_below "$CACHE/buildah"
     run: own_cluster || { need_root Kubernetes; packages_build; packages_images; make_client_image; }
 
   - name: failover-and-restore
@@ -118,7 +119,7 @@ suites:
     lane: crates
     run: install_cargo_deny; check_dependencies
 
-  # These two come first, so that the API server can stop early.
+  # These two come first, so that CI can stop the API server early.
   - name: faults
     about: real servers with faults of network and disk, Kerberos, LDAP and S3
     tier: ci
@@ -178,6 +179,7 @@ suites:
     tier: ci
     lane: crates
     needs: [programs, packages]
+    minutes: 120
     run: lint_rust
   - name: examples
     about: the examples in the comments of the crates

@@ -75,7 +75,11 @@ check_dependencies() {
 in_workspace() { cargo_in_checkout "$1" --workspace "${@:2}"; }
 cargo_in_checkout() {
   local wrapper=()
-  if [[ $METAFS_PROFILE == ci ]]; then wrapper=("RUSTC_WORKSPACE_WRAPPER=$E2E/cluster/ci-compiler"); fi
+  if [[ $METAFS_PROFILE == ci ]]; then
+    env -C "$REPO" clippy-driver --version &>/dev/null ||
+      die "the profile ci compiles with Clippy. Install it with: rustup component add clippy"
+    wrapper=("RUSTC_WORKSPACE_WRAPPER=$E2E/cluster/ci-compiler")
+  fi
   env -C "$REPO" "${wrapper[@]}" cargo "$1" --locked --profile "$METAFS_PROFILE" "${@:2}"
 }
 cargo_build() { in_workspace build "$@"; }
