@@ -2,6 +2,8 @@
 //! standard ports and clusters of parallel tests do not meet.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+use std::os::linux::net::SocketAddrExt as _;
+use std::os::unix::net::{self, UnixDatagram};
 
 use anyhow::bail;
 use tokio::net::TcpSocket;
@@ -15,18 +17,25 @@ fn is_free(address: SocketAddr) -> bool {
     TcpSocket::new_v4().and_then(bind).is_ok()
 }
 
-/// Returns `count` addresses from a random network 127.a.b/24 whose ports are free.
+/// Takes the network 127.a.b/24 until this process ends, unless a process has it already.
+///
+/// Its ports are free before its servers start, and whenever a test has stopped them.
+fn reserve(a: u8, b: u8) -> bool {
+    let name = net::SocketAddr::from_abstract_name(format!("metafs-e2e-127.{a}.{b}"));
+    name.and_then(|name| UnixDatagram::bind_addr(&name)).map(std::mem::forget).is_ok()
+}
+
+/// Returns `count` addresses from a random network 127.a.b/24 that no other test gets.
 pub fn pick(count: usize) -> anyhow::Result<Vec<IpAddr>> {
     for _ in 0..64 {
-        // Other programs use 127.0.
-        let (a, b) = (rand::random_range(1..=254), rand::random_range(0..=255));
+        // Other programs use 127.0, and the operator's tests 127.40.
+        let (a, b) = (rand::random_range(64..=254), rand::random_range(0..=255));
         let addresses: Vec<IpAddr> = (1..=count)
             .map(|host| Ipv4Addr::new(127, a, b, u8::try_from(host).unwrap_or(u8::MAX)).into())
             .collect();
-        if addresses
-            .iter()
-            .all(|address| ports::ALL.iter().all(|port| is_free((*address, *port).into())))
-        {
+        let has_free_ports =
+            |address: &IpAddr| ports::ALL.iter().all(|port| is_free((*address, *port).into()));
+        if addresses.iter().all(has_free_ports) && reserve(a, b) {
             return Ok(addresses);
         }
     }
@@ -65,6 +74,14 @@ mod tests {
     fn reserved_ports_are_not_given_out_again() {
         let all: Vec<_> = (0..50).map(|_| super::Ports::reserve().expect("free ports")).collect();
         let distinct: std::collections::BTreeSet<_> = all.iter().map(|ports| ports.base).collect();
+        assert_eq!(distinct.len(), all.len());
+    }
+
+    /// Among so many random networks, some are all but sure to be equal.
+    #[test]
+    fn a_network_is_not_given_out_again_while_nothing_listens_in_it() {
+        let all: Vec<_> = (0..900).map(|_| super::pick(1).expect("a free address")).collect();
+        let distinct: std::collections::BTreeSet<_> = all.iter().collect();
         assert_eq!(distinct.len(), all.len());
     }
 
