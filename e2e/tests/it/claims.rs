@@ -1,7 +1,7 @@
-//! Two backups that use one bucket under two names do not delete each other's objects.
+//! No objects are deleted in a bucket that two backups may use under two names.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context as _, ensure};
 use metafs_admin_api::Format;
@@ -30,41 +30,32 @@ fn separate(dir: &Path, backup: &mut Value) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn own_claim(era: &Path) -> anyhow::Result<PathBuf> {
-    let is_claim = |entry: &fs::DirEntry| entry.file_name().to_string_lossy().starts_with("claim-");
-    Ok(fs::read_dir(era)?.flatten().find(is_claim).context("the era has no claim")?.path())
-}
-
-/// The test writes the objects of the other backup, so that one cluster plays both parts.
+/// Directories have no names of buckets, so the test writes the note of an unproven adoption.
 #[tokio::test]
-async fn an_owner_refuses_a_foreign_claim_and_deletes_nothing_while_its_own_is_refused() {
+async fn nothing_is_deleted_in_an_unproven_copy_until_its_note_is_removed() {
     with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 12, async |cluster| {
         stages::continue_changed_backup(cluster, &sample(5), separate).await?;
         let dir = cluster.server(0).dir();
         let era = dir.join("bucket").join(ERA);
-        let objection = format!("{}-refused", own_claim(&era)?.display());
-        fs::write(&objection, "")?;
-        fs::write(era.join("claim-0000000000000001"), "")?;
+        let note = era.join("unproven-copy");
+        ensure!(!note.exists(), "markers have shown the copy");
+        fs::write(&note, "")?;
         give_up_history(cluster).await?;
 
-        eventually("the objection to the foreign claim", TIMEOUT * 2, async || {
-            Ok(era.join("claim-0000000000000001-refused").exists().then_some(()))
-        })
-        .await?;
-        eventually("the report of the own refused claim", TIMEOUT * 3, async || {
+        eventually("the report of the kept objects", TIMEOUT * 3, async || {
             let log = fs::read_to_string(cluster.server(0).log_file())?;
-            Ok(log.contains("is no copy").then_some(()))
+            Ok(log.contains(&format!("in the object {ERA}/unproven-copy")).then_some(()))
         })
         .await?;
         ensure!(era.join(GARBAGE).exists());
 
-        fs::remove_file(&objection)?;
+        fs::remove_file(&note)?;
         eventually("the deletion of the garbage", TIMEOUT * 3, async || {
             Ok((!era.join(GARBAGE).exists()).then_some(()))
         })
         .await?;
 
-        fs::write(&objection, "")?;
+        fs::write(&note, "")?;
         let id = cluster.server(0).status().await?.cluster_id.context("no cluster id")?;
         let store = dir.join("namespace/sample").display().to_string();
         let delete =

@@ -86,6 +86,13 @@ impl Buckets {
         Ok(self.connect(place)?.0)
     }
 
+    /// Lets `name` lead to the store of another place, as a gateway does.
+    #[cfg(test)]
+    pub(crate) fn route(&self, name: &BlockPlace, store: &BlockPlace) {
+        let connection = self.connect(store).unwrap();
+        self.known.lock().push((name.clone(), connection));
+    }
+
     fn connect(&self, place: &BlockPlace) -> Result<Connection, StoreError> {
         let mut known = self.known.lock();
         if let Some((_, connection)) = known.iter().find(|(at, _)| at == place) {

@@ -58,7 +58,7 @@ pub async fn delete(located: &Located, objects: &BlockObjects) -> anyhow::Result
     };
     let mut own = Vec::new();
     for era in eras {
-        match objection(&bucket, &prefix, *era, backup).await? {
+        match objection(&bucket, &prefix, *era).await? {
             Some(reason) => eprintln!("warning: {}", visible(&reason)),
             None => own.push(*era),
         }

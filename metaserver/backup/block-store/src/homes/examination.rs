@@ -48,10 +48,12 @@ impl Examination<'_> {
         let home = self.recorded.home();
         let is_in_use = !self.recorded.eras.is_empty() || eras.has_used(self.cluster, &home.place);
         let mut adopted = Vec::new();
+        let mut is_proven = true;
         for era in Vec::from_iter(eras.foreign()) {
             let exists = self.directory(era.name)?.exists().await?;
             let mut is_free = exists && self.may_adopt;
             let mut was_here = false;
+            let mut is_guess = false;
             for rival in self.rivals(era, &home) {
                 if !exists && !rival.place.is_same(&home.place) {
                     continue;
@@ -72,10 +74,12 @@ impl Examination<'_> {
                     return Ok(Finding::Original(rival.backup));
                 }
                 is_free &= is_other;
+                is_guess |= marker == StoreComparison::Unknown;
             }
+            is_proven &= !(is_free && is_guess);
             adopted.extend(is_free.then_some(era));
         }
-        if adopted.is_empty() || !self.claim(&adopted).await? {
+        if adopted.is_empty() || !self.claim(&adopted, is_proven).await? {
             return Ok(Finding::Usable(None));
         }
         // Only the cluster that has uploaded last can continue its era, so no other one asks.
@@ -121,7 +125,7 @@ impl Examination<'_> {
     }
 
     /// Claims these eras, and those of replaced clusters that will follow them in the metadata.
-    async fn claim(&self, adopted: &[&Era]) -> Result<bool, StoreError> {
+    async fn claim(&self, adopted: &[&Era], is_proven: bool) -> Result<bool, StoreError> {
         let homes = Vec::from_iter(adopted.iter().flat_map(|era| era.homes()));
         let mut names = Vec::from_iter(adopted.iter().map(|era| era.name));
         for former in &self.recorded.former {
@@ -135,7 +139,8 @@ impl Examination<'_> {
         let owners = Vec::from_iter(homes.into_iter().map(|had| had.backup));
         for name in names {
             let directory = self.directory(name)?;
-            if directory.exists().await? && !directory.claim(&self.recorded.backup, &owners).await?
+            if directory.exists().await?
+                && !directory.claim(&self.recorded.backup, &owners, is_proven).await?
             {
                 return Ok(false);
             }

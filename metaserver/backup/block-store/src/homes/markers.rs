@@ -76,7 +76,7 @@ impl EraDirectory {
         Ok(Self { bucket: buckets.bucket(place)?, path: era_path(&place.prefix, era) })
     }
 
-    fn full_name(&self, name: &str) -> String {
+    pub fn full_name(&self, name: &str) -> String {
         format!("{}{name}", self.path)
     }
 

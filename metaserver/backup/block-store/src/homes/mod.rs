@@ -15,7 +15,7 @@ mod original;
 #[cfg(test)]
 mod tests;
 
-pub use claims::{foreign_claims, objection, refuse_claim};
+pub use claims::objection;
 pub use examination::{Examination, Finding};
 pub use leftovers::{Leftovers, count_former};
 pub use markers::{Marker, compare, compare_backups};

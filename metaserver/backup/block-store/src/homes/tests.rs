@@ -6,14 +6,13 @@ use std::time::UNIX_EPOCH;
 use metafs_backup::BlockObjects;
 use metafs_namespace::block_backup::{Era, Eras, Home, StoreComparison};
 use metafs_namespace::settings::{
-    BackupMode, BackupSettings, BlockBackupSettings, DirectoryLocation, Location,
+    BackupMode, BackupSettings, BlockBackupSettings, BlockPlace, DirectoryLocation, Location,
+    S3Location,
 };
 use tempfile::TempDir;
 
-use super::markers::{EraDirectory, judge};
-use super::{
-    Examination, Finding, compare_backups, count_former, foreign_claims, objection, refuse_claim,
-};
+use super::markers::judge;
+use super::{Examination, Finding, compare_backups, count_former, objection};
 use crate::Buckets;
 
 const ERA: &str = "p/blocks/000000000000000a";
@@ -189,36 +188,46 @@ async fn only_one_backup_adopts_a_copy_and_its_own_copy_leaves_the_original_alon
 }
 
 #[tokio::test]
-async fn an_original_refuses_the_claim_of_a_backup_that_takes_its_store_for_a_copy() {
-    for (store, is_refused) in [("copy", false), ("alias", true)] {
-        let (site, buckets) = (Site::new("table"), Buckets::new(None));
-        let ((eras, original), (_, adopter)) = (site.view("table", "first"), site.view("b", store));
-        let directory = EraDirectory::new(&buckets, &adopter.place, 10).unwrap();
-        assert!(directory.claim(&adopter.backup, &[]).await.unwrap());
-        for claim in foreign_claims(&buckets, &eras, &original).await.unwrap() {
-            refuse_claim(&buckets, &original, &claim).await.unwrap();
-        }
-        assert!(foreign_claims(&buckets, &eras, &original).await.unwrap().is_empty());
+async fn objects_stay_if_only_the_name_of_their_bucket_says_that_it_is_a_copy() {
+    // A former store without the era is as silent as one that is down.
+    for case @ (former, present, stays) in
+        [("first", "copy", false), ("empty", "copy", true), ("empty", "alias", true)]
+    {
+        let (mut site, buckets) = (Site::new("table"), Buckets::new(None));
+        let [former, present] = [("one", former), ("two", present)].map(|(name, store)| {
+            let s3 = Some(S3Location { bucket: name.into(), ..S3Location::default() });
+            let place = BlockPlace { prefix: "p".into(), s3, ..BlockPlace::default() };
+            buckets.route(&place, &site.view("table", store).1.place);
+            place
+        });
+        site.era.place = former;
+        let (mut eras, mut recorded) = site.view("other", "copy");
+        (eras.configured, recorded.place) = (Some(present.clone()), present.clone());
+        let adopt = async || {
+            let examination = Examination {
+                buckets: &buckets,
+                eras: &eras,
+                cluster: "new",
+                recorded: &recorded,
+                aliases: &[],
+                has_other_backup: false,
+                may_adopt: true,
+                compared: &mut Vec::new(),
+            };
+            assert!(matches!(examination.run().await.unwrap(), Finding::Usable(Some(_))));
+            objection(&buckets.bucket(&present).unwrap(), "p", 10).await.unwrap()
+        };
+        let Some(reason) = adopt().await else {
+            assert!(!stays, "{case:?}");
+            continue;
+        };
+        assert!(stays, "{case:?}");
 
-        let is_kept = async |backup| objection(&directory.bucket, "p", 10, backup).await.unwrap();
-        assert_eq!(is_kept(&adopter.backup).await.is_some(), is_refused, "{store}");
-        assert_eq!(is_kept(&original.backup).await, None);
-        assert_eq!(directory.claim("a successor", &[]).await.unwrap(), is_refused);
+        // The deletion that the message asks for outlasts another examination.
+        let note = reason.rsplit(' ').next().unwrap();
+        fs::remove_file(site.dir.path().join(case.1).join(note)).unwrap();
+        assert_eq!(adopt().await, None, "{case:?}");
     }
-}
-
-#[tokio::test]
-async fn an_owner_refuses_neither_its_own_claim_nor_that_of_a_former_owner() {
-    let (mut site, buckets) = (Site::new("table"), Buckets::new(None));
-    for namespace in ["second", "third"] {
-        let home = site.view(namespace, "copy").1.home();
-        let directory = EraDirectory::new(&buckets, &home.place, 10).unwrap();
-        assert!(directory.claim(&home.backup, &[site.era.backup.clone()]).await.unwrap());
-        site.era.move_to(home, false);
-    }
-    let (eras, owned) = site.view("third", "copy");
-    assert_eq!(owned.eras, [10]);
-    assert!(foreign_claims(&buckets, &eras, &owned).await.unwrap().is_empty());
 }
 
 #[tokio::test]

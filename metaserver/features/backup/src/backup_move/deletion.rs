@@ -273,7 +273,7 @@ impl Move<'_> {
         let deleted = self.counter(&access, place.to_string());
         let mut line = format!("Deleted the blocks in {place}.");
         for name in names {
-            if let Some(reason) = objection(&bucket, &place.prefix, name, &home.backup).await? {
+            if let Some(reason) = objection(&bucket, &place.prefix, name).await? {
                 line = format!("Not all blocks are deleted: {reason}.");
                 continue;
             }

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use metafs_backup::{BlockObjects, ObjectPin, StoreError, StoreErrorKind};
 use metafs_block_store::garbage::{Collector, Counts, Namespace};
+use metafs_block_store::homes::objection;
 use metafs_namespace::Action;
 use metafs_namespace::block_backup::Piece;
 use metafs_server_member::clock::now_ms;
@@ -17,7 +18,6 @@ use tokio::sync::OnceCell;
 use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::claims::{self, Adopted};
 use super::marked_objects::MarkedObjects;
 use super::{saved_checks, sweep};
 use crate::state::{BlockBackupState, GarbageReport, Member};
@@ -66,25 +66,21 @@ fn owned(member: &Member) -> Option<BlockObjects> {
 }
 
 async fn run(member: Member) {
-    tokio::join!(collect(&member), claims::defend(&member));
-}
-
-async fn collect(member: &Member) {
     let mut schedule = Schedule::default();
     let mut not_before = Instant::now();
     loop {
         sleep(IDLE_PAUSE).await;
-        let Some(blocks) = owned(member).filter(|blocks| !blocks.eras.is_empty()) else {
+        let Some(blocks) = owned(&member).filter(|blocks| !blocks.eras.is_empty()) else {
             continue;
         };
-        let is_requested = std::mem::take(&mut published(member).is_requested);
+        let is_requested = std::mem::take(&mut published(&member).is_requested);
         if !is_requested && Instant::now() < not_before {
             continue;
         }
         schedule.must_search |= is_requested;
-        let result = schedule.step(member, &blocks).await;
+        let result = schedule.step(&member, &blocks).await;
         let now = Instant::now();
-        let mut report = published(member);
+        let mut report = published(&member);
         let since = report.error.take().map_or(now, |(_, since)| since);
         report.counts = schedule.collector.counts();
         not_before = now;
@@ -99,8 +95,9 @@ async fn collect(member: &Member) {
 #[derive(Default)]
 struct Schedule {
     collector: Collector,
-    adopted: Adopted,
     must_search: bool,
+    /// Why the objects of an era must stay.
+    objection: Option<String>,
     /// The lineage of the last pass, if that has succeeded, and the time of the last search.
     last: Option<(u64, i64)>,
     /// The oldest complete time during the last pass. When it changes, its objects may be deleted.
@@ -113,12 +110,13 @@ struct Schedule {
 impl Schedule {
     async fn step(&mut self, member: &Member, blocks: &BlockObjects) -> Result<(), StoreError> {
         let buckets = &member.server.block_backup().buckets;
-        if self.adopted.is_provisional(member, blocks)? {
-            return Ok(());
-        }
         let horizon = blocks.horizon;
-        let Some(newest) = blocks.eras.last() else { return Ok(()) };
-        let newest = buckets.client(&blocks.place, *newest)?;
+        let clients = blocks.eras.iter().map(|era| buckets.client(&blocks.place, *era));
+        let clients = clients.collect::<Result<Vec<_>, _>>()?;
+        let Some(newest) = clients.last() else { return Ok(()) };
+        if self.objection.is_some() {
+            self.read_objection(member, blocks).await?;
+        }
         let last = self.last.take().filter(|(lineage, _)| *lineage == horizon.lineage);
         let mut searched_ms = match last {
             Some((_, time_ms)) => time_ms,
@@ -140,18 +138,12 @@ impl Schedule {
         let oldest_pin = upload.pins.first().copied();
         let is_released = self.collector.counts().is_pinned && oldest_pin != self.oldest_pin;
         if self.must_search || is_reached || is_released || last.is_none() {
-            let (mut allowed, mut refused) = (Vec::new(), None);
-            for era in &blocks.eras {
-                match self.adopted.objection(member, blocks, *era).await? {
-                    Some(error) => refused = Some(error),
-                    None => allowed.push(buckets.client(&blocks.place, *era)?),
-                }
-            }
+            self.read_objection(member, blocks).await?;
             self.oldest_pin = oldest_pin;
             let marked = self.must_search.then(OnceCell::new);
-            let owner = Owner { member, blocks, adopted: &self.adopted, pins: upload.pins, marked };
+            let owner = Owner { member, blocks, pins: upload.pins, marked };
             let before = saved_checks::count_uploads(member);
-            let result = self.collector.pass(&allowed, &owner, horizon, self.must_search).await;
+            let result = self.collector.pass(&clients, &owner, horizon, self.must_search).await;
             let waiting = waiting_bytes(member);
             let uploaded = saved_checks::count_uploads(member).saturating_sub(before);
             let is_whole = self.must_search && result.is_ok();
@@ -164,7 +156,6 @@ impl Schedule {
             findings.object_bytes =
                 size_after(findings.object_bytes, self.collector.counts(), uploaded, is_whole);
             result?;
-            refused.map_or(Ok(()), Err)?;
         }
         if self.must_search {
             searched_ms = now_ms();
@@ -172,8 +163,35 @@ impl Schedule {
         }
         self.must_search = false;
         self.last = Some((horizon.lineage, searched_ms));
+        let Some(reason) = &self.objection else { return Ok(()) };
+        Err(StoreErrorKind::Rejected.error(format!("{reason}. If none does, delete that object")))
+    }
+
+    /// When an objection ends, only a search finds the garbage that has stayed.
+    async fn read_objection(
+        &mut self,
+        member: &Member,
+        blocks: &BlockObjects,
+    ) -> Result<(), StoreError> {
+        let found = first_objection(member, blocks, &blocks.eras).await?;
+        self.must_search |= self.objection.is_some() && self.objection != found;
+        self.objection = found;
         Ok(())
     }
+}
+
+async fn first_objection(
+    member: &Member,
+    blocks: &BlockObjects,
+    eras: &[u64],
+) -> Result<Option<String>, StoreError> {
+    let bucket = member.server.block_backup().buckets.bucket(&blocks.place)?;
+    for era in eras {
+        if let Some(reason) = objection(&bucket, &blocks.place.prefix, *era).await? {
+            return Ok(Some(reason));
+        }
+    }
+    Ok(None)
 }
 
 /// Whether the saved checks lack the size of the objects, as after an upgrade.
@@ -212,7 +230,6 @@ fn size_after(known: Option<u64>, pass: Counts, uploaded: u64, is_whole: bool) -
 struct Owner<'a> {
     member: &'a Member,
     blocks: &'a BlockObjects,
-    adopted: &'a Adopted,
     pins: Vec<ObjectPin>,
     /// A search scans the marks once, when the store has listed the first objects.
     marked: Option<OnceCell<Arc<MarkedObjects>>>,
@@ -233,9 +250,9 @@ impl Namespace for Owner<'_> {
         mut objects: Vec<Piece>,
     ) -> BoxFuture<'_, Result<(Vec<Piece>, u64), StoreError>> {
         Box::pin(async move {
-            // A pass can take long, and the former owner may have been down at its start.
-            if let Some(error) = self.adopted.objection(self.member, self.blocks, era).await? {
-                return Err(error);
+            // A pass can take long, and another cluster may adopt the era meanwhile.
+            if first_objection(self.member, self.blocks, &[era]).await?.is_some() {
+                objects.clear();
             }
             let marked = match &self.marked {
                 Some(cell) => Arc::clone(cell.get_or_try_init(|| scan_marks(self.member)).await?),

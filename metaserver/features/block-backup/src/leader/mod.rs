@@ -13,7 +13,6 @@
 
 mod archiving;
 mod checks;
-mod claims;
 pub(crate) mod dispatch;
 pub(crate) mod drain;
 mod drain_point;
