@@ -1,14 +1,17 @@
 //! A server on a small volume. The tests mount the volume, which needs root.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
+use futures::future::try_join_all;
 use metafs_e2e::cluster::{Options, SUPERUSER, TIMEOUT, with_cluster};
-use metafs_e2e::rpc::{CLIENT_PROTOCOL, Connection, Session};
+use metafs_e2e::rpc::{CLIENT_PROTOCOL, Connection, Session, create_request};
 use metafs_rpc::proto::hdfs::{
-    AllowSnapshotRequestProto, CreateSnapshotRequestProto, DeleteSnapshotRequestProto,
+    AllowSnapshotRequestProto, CreateRequestProto, CreateSnapshotRequestProto,
+    DeleteSnapshotRequestProto,
 };
 use tempfile::TempDir;
 
@@ -74,6 +77,25 @@ async fn a_server_whose_log_fills_the_volume_purges_it_and_serves_again() {
     .await;
 }
 
+const BURST: u32 = 100;
+
+/// Makes [`BURST`] calls at once. Even a full retry cache admits 100 calls a second, and a client
+/// that awaits each reply may be slower than that.
+async fn create_files_at_once(server: SocketAddr, directory: &str) -> anyhow::Result<()> {
+    let mut clients = Vec::new();
+    for number in 0..BURST {
+        let session = Session::new(SUPERUSER);
+        let connection = Connection::open(&session, server).await?;
+        let src = format!("{directory}/{number}");
+        clients.push((session, connection, CreateRequestProto { src, ..create_request("burst") }));
+    }
+    try_join_all(clients.iter_mut().map(async |(session, connection, request)| {
+        anyhow::Ok(connection.call::<()>(session, "create", request).await??)
+    }))
+    .await?;
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs root"]
 async fn writes_wait_for_room_in_the_retry_cache_and_no_reply_is_dropped() {
@@ -95,15 +117,22 @@ async fn writes_wait_for_room_in_the_retry_cache_and_no_reply_is_dropped() {
         let delete = DeleteSnapshotRequestProto { snapshot_root, snapshot_name: "s".into() };
         let first_deletion = session.new_call_id() + 2;
 
-        let log = cluster.server(0).log_file();
-        let mut rounds = 0;
-        while !std::fs::read_to_string(&log)?.contains("wait for room in the retry cache") {
-            ensure!(rounds < 4400, "the replies take more than an eighth of the volume");
-            connection.call::<()>(&mut session, "createSnapshot", &create).await??;
-            connection.call::<()>(&mut session, "deleteSnapshot", &delete).await??;
-            rounds += 1;
+        // Writes wait once the cache is half full: at 16 MiB, or after about 2,200 rounds.
+        let mut expected_replies = 0;
+        for (rounds, must_wait) in [(2000, false), (300, true)] {
+            for _ in 0..rounds {
+                connection.call::<()>(&mut session, "createSnapshot", &create).await??;
+                connection.call::<()>(&mut session, "deleteSnapshot", &delete).await??;
+            }
+            create_files_at_once(cluster.server(0).rpc_address(), &format!("/{rounds}")).await?;
+            expected_replies += 2 * rounds + BURST;
+            let log = std::fs::read_to_string(cluster.server(0).log_file())?;
+            let has_waited = log.contains("wait for room in the retry cache");
+            ensure!(
+                has_waited == must_wait,
+                "waited: {has_waited}, with {expected_replies} replies"
+            );
         }
-        ensure!(rounds > 2000, "writes waited after {rounds} rounds");
 
         // There is no snapshot, so only the cached reply lets the first deletion succeed again.
         cluster.server_mut(0).kill().await?;
@@ -115,7 +144,7 @@ async fn writes_wait_for_room_in_the_retry_cache_and_no_reply_is_dropped() {
             .call_with_id::<()>(&mut session, first_deletion, 1, CLIENT_PROTOCOL, method, &delete)
             .await??;
         let replies = cluster.server(0).metric("metafs_retry_cache_replies").await?;
-        ensure!(replies == f64::from(2 * rounds), "{replies} replies after {rounds} rounds");
+        ensure!(replies == f64::from(expected_replies), "{replies} of {expected_replies} replies");
         Ok(())
     })
     .await;
