@@ -34,7 +34,8 @@ use metafs_crds::{
 };
 use metafs_namespace::features::BLOCK_BACKUP;
 
-use self::backup::conditions::{self as backup_conditions, ConditionInputs, RestoreLimit};
+use self::backup::conditions::service::{self, RestoreLimit};
+use self::backup::conditions::{self as backup_conditions, ConditionInputs};
 use self::backup::fields as backup_status;
 use self::condition::{ConditionStatus, ConditionValue, find_condition};
 use self::observers::Observers;
@@ -204,13 +205,11 @@ fn available(
         return ConditionValue::new(false, decision.reason.as_str(), &decision.message);
     };
     let credentials_error = blockers.credentials_error.as_deref();
-    if let Some(closed) =
-        backup_conditions::closed(reported, cluster.backup.as_ref(), credentials_error)
-    {
+    if let Some(closed) = service::closed(reported, cluster.backup.as_ref(), credentials_error) {
         return closed;
     }
     let name = &leader.member.name;
-    let limit = backup_conditions::restore_limit(reported);
+    let limit = service::restore_limit(reported);
     match limit {
         Some(RestoreLimit::Restoring) => {
             ConditionValue::new(false, "Recovering", RestoreLimit::Restoring.message())

@@ -7,9 +7,12 @@ use super::failures::STEP_FAILED;
 use super::storage;
 use crate::convert::sentence;
 use crate::decide::{Decision, Reason};
+use crate::status::backup::conditions::problems::keeps_failing;
+use crate::status::backup::conditions::service::{
+    RestoreLimit, closed, held_up, refused_target, restore_limit, stalled_restore,
+};
 use crate::status::backup::conditions::{
-    BACKUP_EXISTS, RestoreLimit, SETTINGS_REFUSED, TARGET_TIME_REFUSED, awaited_decision, closed,
-    held_up, keeps_failing, refused_target, restore_limit, settings_pending, stalled_restore,
+    BACKUP_EXISTS, SETTINGS_REFUSED, TARGET_TIME_REFUSED, awaited_decision, settings_pending,
 };
 use crate::validate::ValidatedCluster;
 use crate::validate::invalid::Rejection;

@@ -6,9 +6,8 @@
 use metafs_admin_api::{self as admin, DrainState};
 use metafs_crds::{BlockBackupStatus, CompleteStatus, TieredTree, condition};
 
-use super::conditions::{
-    ConditionInputs, FAR_BEHIND, LAGGING, credentials_missing, settings_pending, was_synced,
-};
+use super::conditions::problems::credentials_missing;
+use super::conditions::{ConditionInputs, FAR_BEHIND, LAGGING, settings_pending, was_synced};
 use super::verification::DAMAGED;
 use crate::backup_form::BackupForm;
 use crate::convert::{int, time, truncate};

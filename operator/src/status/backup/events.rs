@@ -7,8 +7,9 @@ use metafs_crds::{MetadataClusterStatus, RecoveryState, RecoveryStatus, conditio
 use super::blocks::{STORE_FAILED, TRANSFER_FAILED};
 use super::verification::{DAMAGED, VERIFIED};
 use crate::events::ClusterEvent;
+use crate::status::backup::conditions::problems::PROBLEMS;
 use crate::status::backup::conditions::{
-    BACKUP_EXISTS, FAR_BEHIND, LAGGING, PROBLEMS, SETTINGS_REFUSED, STORE_ERROR, TAKEN_OVER,
+    BACKUP_EXISTS, FAR_BEHIND, LAGGING, SETTINGS_REFUSED, STORE_ERROR, TAKEN_OVER,
     WAITING_FOR_OWNER,
 };
 

@@ -15,7 +15,7 @@ use serde_json::json;
 
 use crate::decide::simulator::Simulator;
 use crate::decide::{Decision, Reason, decide};
-use crate::status::backup::conditions::{PROBLEMS, problem_reason};
+use crate::status::backup::conditions::problems::{PROBLEMS, problem_reason};
 use crate::status::events::changes;
 use crate::status::tests::{condition_of, event_reasons, ready_cluster, status_of};
 use crate::status::{Blockers, invalid_spec, must_write, status};
