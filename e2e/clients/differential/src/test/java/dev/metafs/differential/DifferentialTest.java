@@ -171,7 +171,7 @@ class DifferentialTest {
         && hdfs.tree(false).hasGrownPastQuota(metafs.tree(false))) {
       actual.note("outcome", "HDFS grows past a quota");
     }
-    if (call.name().equals("APPEND")
+    if (call.name().matches("APPEND|CREATE")
         && expected.hasExceededQuota()
         && !actual.hasFailed()
         && !metafs.tree(false).hasGrownPastQuota(hdfs.tree(false))) {
