@@ -38,6 +38,10 @@ record Call(String line) {
     return name().matches("(?i:truncate|setReplication|rename2?|concat)|create|open|reopen");
   }
 
+  boolean changesStoragePolicy() {
+    return name().matches("(?i)(un)?setStoragePolicy");
+  }
+
   boolean onlyReads() {
     return name().matches("(?i:get|list|is|check).*|OPEN|read|checksum");
   }

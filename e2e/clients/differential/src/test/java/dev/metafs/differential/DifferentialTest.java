@@ -123,9 +123,12 @@ class DifferentialTest {
       Answer expected = witness.send(call);
       Answer actual = metafs.send(call);
       compareAnswers(call, expected, actual);
-      boolean changesSpace = call.changesSpaceOfSnapshots() && !actual.hasFailed();
-      if (changesSpace && setup == cases.treeInSnapshot()) {
-        treeNote = " (in a random tree with snapshots)";
+      if (setup == cases.treeInSnapshot() && !actual.hasFailed()) {
+        if (call.changesSpaceOfSnapshots()) {
+          treeNote = " (in a random tree with snapshots)";
+        } else if (call.changesStoragePolicy() && treeNote.isEmpty()) {
+          treeNote = " (after a new storage policy)";
+        }
       }
       if (call.deletesSnapshot() && !actual.hasFailed()) {
         metafs.awaitMerges();
