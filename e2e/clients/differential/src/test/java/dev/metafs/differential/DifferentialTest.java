@@ -174,11 +174,12 @@ class DifferentialTest {
         && hdfs.tree(false).hasGrownPastQuota(metafs.tree(false))) {
       actual.note("outcome", "HDFS grows past a quota");
     }
-    if (call.name().matches("APPEND|CREATE")
+    boolean renamesBesideSnapshot = call.name().matches("(?i)rename2?") && !hdfs.versions.isEmpty();
+    if ((call.name().matches("APPEND|CREATE") || renamesBesideSnapshot)
         && expected.hasExceededQuota()
         && !actual.hasFailed()
         && !metafs.tree(false).hasGrownPastQuota(hdfs.tree(false))) {
-      actual.note("outcome", "within the quotas");
+      actual.note("outcome", "no count grows past a quota");
     }
     if (call.isDiff() && expected.isDenied() && !actual.isDenied()) {
       compare(call.line() + " (asked again as the superuser)", expected, actual);
