@@ -16,6 +16,7 @@ use metafs_namespace::settings::{
 use rustix::process::Signal;
 use tokio::process::Child;
 
+use crate::claims::{ERA, GARBAGE, NEEDED};
 use crate::samples::{one_server, sample};
 
 const DELETE: [&str; 3] = ["backup", "move", "--delete-former"];
@@ -252,6 +253,25 @@ async fn cold_files_move_without_datanodes_and_their_former_objects_stay_while_t
         ensure!(files(&former) == files(&former.join("meta")), "more than the new address is left");
         let paths = questions::paths(cluster, &sample, Stage::Tiered).await?;
         answers::ensure_same(&sample.record_of(Stage::Tiered)?.paths, &paths)
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_former_objects_stay_if_another_backup_has_taken_their_bucket_for_a_copy() {
+    with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 10, async |cluster| {
+        stages::continue_backup(cluster, &sample(5), true).await?;
+        cluster.wait_for_backup(TIMEOUT).await?;
+        let former = cluster.server(0).dir().join("copy").join(backup_of(cluster).await?.prefix);
+        let era = former.join("blocks").join(ERA);
+        std::fs::write(era.join("unproven-copy"), "")?;
+        let dir = tempfile::tempdir()?;
+        let next = dir.path().join("next").display().to_string();
+        succeeds_with(spawn(cluster, ["backup", "move", &next])?, "is verified").await?;
+        give_up_history(cluster).await?;
+        succeeds_with(spawn(cluster, DELETE)?, "Not all blocks are deleted").await?;
+        ensure!(era.join(NEEDED).exists() && era.join(GARBAGE).exists());
+        Ok(())
     })
     .await;
 }

@@ -14,9 +14,9 @@ use crate::backup_move::give_up_history;
 use crate::samples::{one_server, sample};
 
 /// The era of the sample, one of its objects, and its only garbage.
-const ERA: &str = "sample/blocks/6fda448acd4e5d1e";
-const NEEDED: &str = "01/1073741825-1001-67584";
-const GARBAGE: &str = "07/1073741831-1007-900";
+pub const ERA: &str = "6fda448acd4e5d1e";
+pub const NEEDED: &str = "01/1073741825-1001-67584";
+pub const GARBAGE: &str = "07/1073741831-1007-900";
 
 /// Copies the namespace's backup and the blocks into two stores, so that another backup adopts the
 /// blocks.
@@ -36,7 +36,7 @@ async fn nothing_is_deleted_in_an_unproven_copy_until_its_note_is_removed() {
     with_stopped_cluster(one_server(Format::NEWEST), TIMEOUT * 12, async |cluster| {
         stages::continue_changed_backup(cluster, &sample(5), separate).await?;
         let dir = cluster.server(0).dir();
-        let era = dir.join("bucket").join(ERA);
+        let era = dir.join("bucket/sample/blocks").join(ERA);
         let note = era.join("unproven-copy");
         ensure!(!note.exists(), "markers have shown the copy");
         fs::write(&note, "")?;
@@ -44,7 +44,9 @@ async fn nothing_is_deleted_in_an_unproven_copy_until_its_note_is_removed() {
 
         eventually("the report of the kept objects", TIMEOUT * 3, async || {
             let log = fs::read_to_string(cluster.server(0).log_file())?;
-            Ok(log.contains(&format!("in the object {ERA}/unproven-copy")).then_some(()))
+            Ok(log
+                .contains(&format!("in the object sample/blocks/{ERA}/unproven-copy"))
+                .then_some(()))
         })
         .await?;
         ensure!(era.join(GARBAGE).exists());
