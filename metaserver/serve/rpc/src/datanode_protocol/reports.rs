@@ -28,8 +28,11 @@ use crate::proto::hdfs::datanode::{
 };
 use crate::wire::{self, WireError};
 
-/// Maximum number of events that are processed at a time. Other calls run in between.
+/// So many events are processed at a time. Other calls run in between.
 const MAX_EVENTS: usize = 1000;
+
+/// A smaller part of a report counts as this large, because each part takes the lock.
+const MIN_EVENTS: usize = 20;
 
 /// How late a standby answers an incremental report; see [`answer_delay`].
 const STANDBY_DELAY: Duration = Duration::from_millis(100);
@@ -156,23 +159,30 @@ pub(super) async fn incremental(call: &mut Call<'_>, request: &[u8]) -> CallResu
     let Report { registration, storages, context: _ } = decode_report(request)?;
     check_cluster(call, &registration).await?;
     let (datanodes, uuid) = (call.backend().datanodes(), &registration.datanode_id.datanode_uuid);
-    let mut count = 0;
+    let (mut count, mut in_turn) = (0, 0);
     for mut report in storages {
         let storage = storage_of(report).await?;
         let kind = storage_kind(storage.storage_type());
         while !report.is_empty() {
             let infos = take_events(&mut report)?;
+            // After a pause, the report waits behind the calls of all other DataNodes again. So
+            // the few events of each disk share a turn.
+            if in_turn >= MAX_EVENTS {
+                in_turn = 0;
+                tokio::task::yield_now().await;
+            }
             count += infos.len();
+            in_turn += infos.len().max(MIN_EVENTS);
             for ReceivedDeletedBlockInfoProto { block, delete_hint, .. } in &infos {
                 if let Some(source) = delete_hint.as_ref().filter(|uuid| !uuid.is_empty()) {
                     datanodes.mark_moved(source, block.block_id, Instant::now());
                 }
             }
             let events: Vec<_> = infos.iter().map(event_of).collect();
-            match datanodes.incremental_report(uuid, &storage.storage_uuid, kind, &events) {
-                Ok(()) => tokio::task::yield_now().await,
+            let result = datanodes.incremental_report(uuid, &storage.storage_uuid, kind, &events);
+            if let Err(NotRegistered) = result {
                 // The answer to its next heartbeat makes the DataNode send a full report.
-                Err(NotRegistered) => return Ok(Vec::new()),
+                return Ok(Vec::new());
             }
         }
     }

@@ -2,12 +2,14 @@
 
 use std::time::Instant;
 
+use bytes::BytesMut;
 use metafs_frontend::Backend as _;
 use metafs_ports::Capacity;
-use metafs_rpc::Limits;
 use metafs_rpc::proto::hdfs::{
     ListCorruptFileBlocksRequestProto, ListCorruptFileBlocksResponseProto,
 };
+use metafs_rpc::{Limits, wire};
+use prost::Message as _;
 
 use super::*;
 use crate::common::start_with_capacity;
@@ -81,10 +83,40 @@ fn incremental_reports_exceed_the_frame_limit_and_need_only_their_size_in_memory
     let mut datanode = Datanode::start(&server, "a");
     datanode.client.stream.set_read_timeout(Some(std::time::Duration::from_secs(120))).unwrap();
     let request = events(&datanode, 450_000);
-    assert!(prost::Message::encoded_len(&request) > Limits::default().max_frame);
+    assert!(request.encoded_len() > Limits::default().max_frame);
     datanode.client.call_protocol(DATANODE, "blockReceivedAndDeleted", &request).message::<()>();
     assert_eq!(server.backend.datanodes().datanodes(Instant::now())[0].replicas, 450_000);
     assert_eq!(datanode.heartbeat().cmds, []);
+}
+
+/// On a busy server, each further turn would wait for those of all other DataNodes.
+#[test]
+fn a_small_incremental_report_of_many_disks_needs_only_one_turn() {
+    let server = start();
+    let mut datanode = Datanode::start(&server, "a");
+    let mut received = events(&datanode, 12);
+    let on_own_disk = |event: ReceivedDeletedBlockInfoProto| StorageReceivedDeletedBlocksProto {
+        storage_uuid: format!("DS-{}", event.block.block_id),
+        blocks: vec![event],
+        storage: None,
+    };
+    received.blocks = received.blocks.remove(0).blocks.into_iter().map(on_own_disk).collect();
+    // This report finds the replica of the last disk only if the first one has not paused.
+    let mut deleted = received.clone();
+    deleted.blocks.drain(..11);
+    deleted.blocks[0].blocks[0].status = BlockStatus::Deleted.into();
+
+    let mut calls = BytesMut::new();
+    for (id, report) in [(100, received), (101, deleted)] {
+        let header = wire::call_header(&datanode.client.id, id, 0);
+        let report = report.encode_to_vec();
+        wire::put_call(&mut calls, &header, DATANODE, "blockReceivedAndDeleted", &report);
+    }
+    datanode.client.send(&calls);
+    for _ in 0..2 {
+        datanode.client.receive().unwrap().message::<()>();
+    }
+    assert_eq!(server.backend.datanodes().datanodes(Instant::now())[0].replicas, 11);
 }
 
 #[test]
