@@ -28,7 +28,7 @@ use crate::proto::hdfs::datanode::{
 };
 use crate::wire::{self, WireError};
 
-/// So many events are processed at a time. Other calls run in between.
+/// Maximum number of events that are processed at a time. Other calls run in between.
 const MAX_EVENTS: usize = 1000;
 
 /// A smaller part of a report counts as this large, because each part takes the lock.
@@ -165,14 +165,15 @@ pub(super) async fn incremental(call: &mut Call<'_>, request: &[u8]) -> CallResu
         let kind = storage_kind(storage.storage_type());
         while !report.is_empty() {
             let infos = take_events(&mut report)?;
+            let cost = infos.len().max(MIN_EVENTS);
             // After a pause, the report waits behind the calls of all other DataNodes again. So
             // the few events of each disk share a turn.
-            if in_turn >= MAX_EVENTS {
+            if in_turn + cost > MAX_EVENTS {
                 in_turn = 0;
                 tokio::task::yield_now().await;
             }
             count += infos.len();
-            in_turn += infos.len().max(MIN_EVENTS);
+            in_turn += cost;
             for ReceivedDeletedBlockInfoProto { block, delete_hint, .. } in &infos {
                 if let Some(source) = delete_hint.as_ref().filter(|uuid| !uuid.is_empty()) {
                     datanodes.mark_moved(source, block.block_id, Instant::now());

@@ -91,7 +91,7 @@ fn incremental_reports_exceed_the_frame_limit_and_need_only_their_size_in_memory
 
 /// On a busy server, each further turn would wait for those of all other DataNodes.
 #[test]
-fn a_small_incremental_report_of_many_disks_needs_only_one_turn() {
+fn a_small_incremental_report_of_many_disks_is_applied_in_one_turn() {
     let server = start();
     let mut datanode = Datanode::start(&server, "a");
     let mut received = events(&datanode, 12);
